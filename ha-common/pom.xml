@@ -23,7 +23,7 @@
     <plugins>
       <plugin><groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId></plugin>
       <plugin>
-        <!-- org.haarbiter.scenario, for the text scenarios of the cores. -->
+        <!-- org.haarbiter.common.scenario, for the text scenarios of the cores. -->
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution><goals><goal>test-jar</goal></goals></execution>

@@ -120,16 +120,16 @@ case $command in
     "$home/scripts/install-servers.sh" "$engine" bind >&2
     build
     if [ "$command" = idle ]; then
-      run_java org.haarbiter.trial.IdleBench "$@"
+      run_java org.haarbiter.bench.IdleBench "$@"
     else
-      run_java org.haarbiter.trial.FailoverBench "$@"
+      run_java org.haarbiter.bench.FailoverBench "$@"
     fi
     ;;
   masters)
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java org.haarbiter.trial.MastersBench "$@"
+    run_java org.haarbiter.bench.MastersBench "$@"
     ;;
   faults)
     engines=(mysql mariadb redis)
@@ -141,44 +141,44 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" "${engines[@]}" bind faketime >&2
     build
-    run_java org.haarbiter.trial.FaultsBench "$@"
+    run_java org.haarbiter.bench.FaultsBench "$@"
     ;;
   load)
     need_build_tools
     "$home/scripts/install-servers.sh" mysql mariadb redis bind >&2
     build
-    run_java org.haarbiter.trial.LoadBench "$@"
+    run_java org.haarbiter.bench.LoadBench "$@"
     ;;
   site)
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java org.haarbiter.trial.SiteLossBench "$@"
+    run_java org.haarbiter.bench.SiteLossBench "$@"
     ;;
   storm)
     need_build_tools
     [[ " $* " != *" --sentinel "* ]] || "$home/scripts/install-servers.sh" redis >&2
     build
-    run_java org.haarbiter.trial.StormBench "$@"
+    run_java org.haarbiter.bench.MassFailureBench "$@"
     ;;
   growth)
     need_build_tools
     build
-    run_java org.haarbiter.trial.GrowthBench "$@"
+    run_java org.haarbiter.bench.GrowthBench "$@"
     ;;
   fleet)
     need_build_tools
     build
     # It asks the masters for the size of their heaps.
     export HA_ARBITER_JAVA_OPTIONS="${HA_ARBITER_JAVA_OPTIONS:-} -XX:-DisableAttachMechanism"
-    run_java org.haarbiter.trial.FleetBench "$@"
+    run_java org.haarbiter.bench.FleetBench "$@"
     ;;
   dns)
-    bench=org.haarbiter.trial.DnsBench
+    bench=org.haarbiter.bench.DnsBench
     arguments=()
     for argument in "$@"; do
       if [ "$argument" = --conformance ]; then
-        bench=org.haarbiter.trial.DnsConformance
+        bench=org.haarbiter.bench.DnsConformance
       else
         arguments+=("$argument")
       fi
@@ -192,20 +192,20 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java org.haarbiter.trial.NamesBench "$@"
+    run_java org.haarbiter.bench.DnsPropagationBench "$@"
     ;;
   member)
     need_build_tools
     "$home/scripts/install-servers.sh" mysql bind >&2
     build
-    run_java org.haarbiter.trial.MemberBench "$@"
+    run_java org.haarbiter.bench.MemberBench "$@"
     ;;
   simulate)
     need_build_tools
     build
     # shellcheck disable=SC2034
     java_flags="-Xmx1g -Xmn64m -XX:+UseParallelGC -XX:+UseTransparentHugePages"
-    run_java org.haarbiter.sim.Simulate "$@"
+    run_java org.haarbiter.sim.SimulatorMain "$@"
     ;;
   fuzz)
     inputs=1500000

@@ -80,7 +80,7 @@ fi
 # The scanner is missing only if the build failed.
 if [ -d integration-tests/target/lib ]; then
   say "searching the test reports for passwords"
-  run_java org.haarbiter.trial.Secrets "$home"/*/target/*-reports || errors+=("The search for passwords in the test reports failed: see above.")
+  run_java org.haarbiter.testkit.cluster.SecretLeakScanner "$home"/*/target/*-reports || errors+=("The search for passwords in the test reports failed: see above.")
 fi
 say "the $tier tier took $((SECONDS / 60)) min $((SECONDS % 60)) s"
 exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"

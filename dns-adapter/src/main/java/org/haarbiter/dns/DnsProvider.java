@@ -3,8 +3,8 @@ package org.haarbiter.dns;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 
 /** Servers that hold a zone. Thread-safe; every call keeps to its limit and reports failures as values with a sentence. */
 public interface DnsProvider extends AutoCloseable {
@@ -16,47 +16,47 @@ public interface DnsProvider extends AutoCloseable {
      * Replaces the records of a group's names if, and only if, the zone's epoch for the group is not newer. The message is atomic: all
      * names and the epoch change, or nothing does. A repeated call changes nothing more.
      */
-    PublishOutcome publish(WantedNames wanted, Duration limit);
+    PublishOutcome publish(DesiredRecords desired, Duration timeout);
 
     /**
      * Publishes several groups, each by its own epoch: a problem of one group doesn't hold up the others. A provider may send them
      * together; this default sends them one after the other.
      *
-     * @param limit the time limit for all groups together
+     * @param timeout the time limit for all groups together
      * @return one outcome a group, in their order
      */
-    default List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
-        long deadline = System.nanoTime() + limit.toNanos();
+    default List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
         List<PublishOutcome> outcomes = new ArrayList<>();
-        for (WantedNames names : wanted) {
-            outcomes.add(publish(names, left(deadline)));
+        for (DesiredRecords groupRecords : desired) {
+            outcomes.add(publish(groupRecords, remainingTime(deadline)));
         }
         return outcomes;
     }
 
     /** Asks every authoritative server of the zone for the names, side by side; one answer a server, in their order. */
-    List<ServerReading> readBack(WantedNames wanted, Duration limit);
+    List<VerificationResult> readBack(DesiredRecords desired, Duration timeout);
 
     /**
      * Reads back the names of several groups.
      *
-     * @param limit the time limit for all groups together
+     * @param timeout the time limit for all groups together
      * @return the servers' answers about each group, in the order of the groups
      */
-    default List<List<ServerReading>> readBack(List<WantedNames> wanted, Duration limit) {
-        long deadline = System.nanoTime() + limit.toNanos();
-        List<List<ServerReading>> readings = new ArrayList<>();
-        for (WantedNames names : wanted) {
-            readings.add(readBack(names, left(deadline)));
+    default List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        List<List<VerificationResult>> results = new ArrayList<>();
+        for (DesiredRecords groupRecords : desired) {
+            results.add(readBack(groupRecords, remainingTime(deadline)));
         }
-        return readings;
+        return results;
     }
 
     /**
      * Problems that will hinder publishing later, even if all names are served now. They have no subject; empty if there are
      * none. Changes nothing.
      */
-    default List<Problem> warnings(WantedNames wanted, Duration limit) {
+    default List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         return List.of();
     }
 
@@ -64,11 +64,11 @@ public interface DnsProvider extends AutoCloseable {
     static Problem checkFailed(String reason) {
         return Problem.warning(
                 ProblemCode.DNS_CHECK_FAILED,
-                Problem.sentence("A DNS update would fail: " + reason),
+                Problem.withPeriod("A DNS update would fail: " + reason),
                 "Fix the DNS server or the 'dns' settings before the next switch.");
     }
 
-    private static Duration left(long deadlineNanos) {
+    private static Duration remainingTime(long deadlineNanos) {
         return Duration.ofNanos(Math.max(1, deadlineNanos - System.nanoTime()));
     }
 

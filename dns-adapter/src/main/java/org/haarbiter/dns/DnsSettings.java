@@ -9,7 +9,7 @@ public interface DnsSettings {
     /**
      * Opens a provider with these settings. The caller closes it.
      *
-     * @throws org.haarbiter.settings.SettingsException if a file that the settings name can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if a file that the settings name can't be used
      */
     DnsProvider open();
 }

@@ -13,15 +13,15 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading.State;
-import org.haarbiter.dns.WantedNames.AddressName;
+import org.haarbiter.dns.VerificationResult.State;
 import org.junit.jupiter.api.Test;
 
 /** What every provider must do. Each test has a group of its own, so that they may share a zone. */
 public abstract class DnsProviderContract {
 
-    protected static final Duration LIMIT = Duration.ofSeconds(10);
+    protected static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     private static final AtomicInteger GROUPS = new AtomicInteger();
 
@@ -31,7 +31,7 @@ public abstract class DnsProviderContract {
     protected abstract DnsProvider provider();
 
     /** Another provider on the same zone, as another master has it. */
-    protected abstract DnsProvider another();
+    protected abstract DnsProvider secondProvider();
 
     /** The addresses that a client gets from the zone; empty where the name doesn't exist. */
     protected abstract List<String> lookup(String name);
@@ -40,15 +40,15 @@ public abstract class DnsProviderContract {
     protected abstract List<String> epochTexts(String epochName);
 
     /** A number that moves with each change of the zone. */
-    protected abstract long changes();
+    protected abstract long changeCount();
 
     /** Whether TTLs can be read back. */
-    protected boolean knowsTtls() {
+    protected boolean supportsTtls() {
         return true;
     }
 
     /** Whether of two that write at the same time the older epoch is held off. */
-    protected boolean comparesAndSets() {
+    protected boolean supportsCompareAndSet() {
         return true;
     }
 
@@ -57,187 +57,192 @@ public abstract class DnsProviderContract {
         return group;
     }
 
-    protected WantedNames wanted(long epoch, String primary, String... replicas) {
-        return new WantedNames(
+    protected DesiredRecords desired(long epoch, String primary, String... replicas) {
+        return new DesiredRecords(
                 group,
                 epoch,
                 epochName(),
-                List.of(new AddressName(rw(), List.of(primary), 1), new AddressName(ro(), List.of(replicas), 1)));
+                List.of(
+                        new AddressName(writeName(), List.of(primary), 1),
+                        new AddressName(readName(), List.of(replicas), 1)));
     }
 
     protected String epochName() {
         return "_ha-epoch." + group;
     }
 
-    protected String rw() {
+    protected String writeName() {
         return group + "-rw";
     }
 
-    protected String ro() {
+    protected String readName() {
         return group + "-ro";
     }
 
     @Test
     void firstUpdateCreatesNamesAndEpoch() {
-        published(provider(), wanted(1, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
+        assertPublishes(provider(), desired(1, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
 
-        assertThat(lookup(rw())).containsExactly("10.0.0.1");
-        assertThat(lookup(ro())).containsExactlyInAnyOrder("10.0.0.2", "10.0.0.3");
+        assertThat(lookup(writeName())).containsExactly("10.0.0.1");
+        assertThat(lookup(readName())).containsExactlyInAnyOrder("10.0.0.2", "10.0.0.3");
         assertThat(epochTexts(epochName())).containsExactly("1");
     }
 
     @Test
-    void newerEpochReplacesEverything() {
-        published(provider(), wanted(1, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
-        published(another(), wanted(2, "10.0.0.2", "10.0.0.3"));
+    void newerEpochReplacesAllRecords() {
+        assertPublishes(provider(), desired(1, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
+        assertPublishes(secondProvider(), desired(2, "10.0.0.2", "10.0.0.3"));
 
-        assertThat(lookup(rw())).containsExactly("10.0.0.2");
-        assertThat(lookup(ro())).containsExactly("10.0.0.3");
+        assertThat(lookup(writeName())).containsExactly("10.0.0.2");
+        assertThat(lookup(readName())).containsExactly("10.0.0.3");
         assertThat(epochTexts(epochName())).containsExactly("2");
     }
 
     @Test
     void epochsMayBeSkipped() {
-        published(provider(), wanted(3, "10.0.0.1"));
-        published(provider(), wanted(1_000_000_007L, "10.0.0.2"));
+        assertPublishes(provider(), desired(3, "10.0.0.1"));
+        assertPublishes(provider(), desired(1_000_000_007L, "10.0.0.2"));
 
         assertThat(epochTexts(epochName())).containsExactly("1000000007");
     }
 
     @Test
     void olderEpochChangesNothing() {
-        published(provider(), wanted(4, "10.0.0.4")); // so that the deposed one remembers an epoch
-        published(another(), wanted(5, "10.0.0.5", "10.0.0.6"));
-        long before = changes();
+        assertPublishes(provider(), desired(4, "10.0.0.4")); // so that the deposed one remembers an epoch
+        assertPublishes(secondProvider(), desired(5, "10.0.0.5", "10.0.0.6"));
+        long before = changeCount();
 
-        for (WantedNames old : List.of(wanted(4, "10.0.0.4", "10.0.0.9"), wanted(1, "10.0.0.1"))) {
-            PublishOutcome outcome = provider().publish(old, LIMIT);
+        for (DesiredRecords stale : List.of(desired(4, "10.0.0.4", "10.0.0.9"), desired(1, "10.0.0.1"))) {
+            PublishOutcome outcome = provider().publish(stale, TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.NEWER_EPOCH);
             assertThat(outcome.newerEpoch()).isEqualTo(5);
-            assertThat(outcome.detail()).contains("epoch 5").contains("newer than " + old.epoch());
+            assertThat(outcome.detail()).contains("epoch 5").contains("newer than " + stale.epoch());
         }
 
-        assertThat(changes()).isEqualTo(before);
-        assertThat(lookup(rw())).containsExactly("10.0.0.5");
-        assertThat(lookup(ro())).containsExactly("10.0.0.6");
+        assertThat(changeCount()).isEqualTo(before);
+        assertThat(lookup(writeName())).containsExactly("10.0.0.5");
+        assertThat(lookup(readName())).containsExactly("10.0.0.6");
         assertThat(epochTexts(epochName())).containsExactly("5");
     }
 
     @Test
-    void askedTwiceItChangesNothingMore() {
-        published(provider(), wanted(2, "10.0.0.1", "10.0.0.2"));
-        long before = changes();
+    void publishIsIdempotent() {
+        assertPublishes(provider(), desired(2, "10.0.0.1", "10.0.0.2"));
+        long before = changeCount();
 
-        published(provider(), wanted(2, "10.0.0.1", "10.0.0.2"));
-        published(another(), wanted(2, "10.0.0.1", "10.0.0.2"));
+        assertPublishes(provider(), desired(2, "10.0.0.1", "10.0.0.2"));
+        assertPublishes(secondProvider(), desired(2, "10.0.0.1", "10.0.0.2"));
 
-        assertThat(changes()).isEqualTo(before);
-        assertThat(lookup(rw())).containsExactly("10.0.0.1");
+        assertThat(changeCount()).isEqualTo(before);
+        assertThat(lookup(writeName())).containsExactly("10.0.0.1");
         assertThat(epochTexts(epochName())).containsExactly("2");
     }
 
     @Test
-    void sameEpochMayHaveOtherReplicas() {
-        published(provider(), wanted(2, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
-        published(another(), wanted(2, "10.0.0.1", "10.0.0.3"));
+    void replicasCanChangeWithinEpoch() {
+        assertPublishes(provider(), desired(2, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
+        assertPublishes(secondProvider(), desired(2, "10.0.0.1", "10.0.0.3"));
 
-        assertThat(lookup(ro())).containsExactly("10.0.0.3");
+        assertThat(lookup(readName())).containsExactly("10.0.0.3");
         assertThat(epochTexts(epochName())).containsExactly("2");
     }
 
     @Test
     void nameWithoutAddressesDoesNotExist() {
-        published(provider(), wanted(1, "10.0.0.1", "10.0.0.2", "fd00::2"));
-        published(provider(), wanted(2, "10.0.0.1"));
+        assertPublishes(provider(), desired(1, "10.0.0.1", "10.0.0.2", "fd00::2"));
+        assertPublishes(provider(), desired(2, "10.0.0.1"));
 
-        assertThat(lookup(ro())).isEmpty();
-        assertThat(provider().readBack(wanted(2, "10.0.0.1"), LIMIT))
-                .extracting(ServerReading::state)
+        assertThat(lookup(readName())).isEmpty();
+        assertThat(provider().readBack(desired(2, "10.0.0.1"), TIMEOUT))
+                .extracting(VerificationResult::state)
                 .containsOnly(State.MATCHES);
     }
 
     @Test
-    void bothFamiliesOfAddresses() {
-        published(provider(), wanted(1, "fd00::1", "10.0.0.2", "fd00::2"));
-        assertThat(lookup(rw())).containsExactly("fd00::1");
+    void publishesIpv4AndIpv6Addresses() {
+        assertPublishes(provider(), desired(1, "fd00::1", "10.0.0.2", "fd00::2"));
+        assertThat(lookup(writeName())).containsExactly("fd00::1");
 
-        published(provider(), wanted(2, "10.0.0.1", "10.0.0.2"));
-        assertThat(lookup(rw())).containsExactly("10.0.0.1");
-        assertThat(lookup(ro())).containsExactly("10.0.0.2");
+        assertPublishes(provider(), desired(2, "10.0.0.1", "10.0.0.2"));
+        assertThat(lookup(writeName())).containsExactly("10.0.0.1");
+        assertThat(lookup(readName())).containsExactly("10.0.0.2");
     }
 
     @Test
-    void groupsDoNotMeet() {
-        published(provider(), wanted(7, "10.0.0.1"));
+    void groupsAreIndependent() {
+        assertPublishes(provider(), desired(7, "10.0.0.1"));
         String other = group + "-other";
-        published(
+        assertPublishes(
                 provider(),
-                new WantedNames(
+                new DesiredRecords(
                         other, 1, "_ha-epoch." + other, List.of(new AddressName(other, List.of("10.0.1.1"), 1))));
 
-        assertThat(lookup(rw())).containsExactly("10.0.0.1");
+        assertThat(lookup(writeName())).containsExactly("10.0.0.1");
         assertThat(lookup(other)).containsExactly("10.0.1.1");
     }
 
     @Test
-    void nameListedTwiceIsRefused() {
-        long before = changes();
-        AddressName name = new AddressName(rw(), List.of("10.0.0.1"), 1);
-        PublishOutcome outcome = provider().publish(new WantedNames(group, 1, epochName(), List.of(name, name)), LIMIT);
+    void duplicateNameIsRejected() {
+        long before = changeCount();
+        AddressName name = new AddressName(writeName(), List.of("10.0.0.1"), 1);
+        PublishOutcome outcome =
+                provider().publish(new DesiredRecords(group, 1, epochName(), List.of(name, name)), TIMEOUT);
 
         assertThat(outcome.result()).isEqualTo(Result.REFUSED);
-        assertThat(outcome.detail()).contains(rw()).contains("listed twice");
-        assertThat(changes()).isEqualTo(before);
+        assertThat(outcome.detail()).contains(writeName()).contains("listed twice");
+        assertThat(changeCount()).isEqualTo(before);
     }
 
     @Test
-    void readBackNamesWhatDiffers() {
-        published(provider(), wanted(1, "10.0.0.1", "10.0.0.2"));
+    void readBackReportsDifferences() {
+        assertPublishes(provider(), desired(1, "10.0.0.1", "10.0.0.2"));
 
-        assertThat(provider().readBack(wanted(1, "10.0.0.1", "10.0.0.2"), LIMIT))
+        assertThat(provider().readBack(desired(1, "10.0.0.1", "10.0.0.2"), TIMEOUT))
                 .isNotEmpty()
-                .allSatisfy(reading -> {
-                    assertThat(reading.state()).isEqualTo(State.MATCHES);
-                    assertThat(reading.detail()).isEmpty();
+                .allSatisfy(result -> {
+                    assertThat(result.state()).isEqualTo(State.MATCHES);
+                    assertThat(result.detail()).isEmpty();
                 });
-        differs(wanted(2, "10.0.0.1", "10.0.0.2"), epochName(), "1 (must be 2)");
-        differs(wanted(1, "10.0.0.9", "10.0.0.2"), rw(), "10.0.0.1 (must be 10.0.0.9)");
-        differs(wanted(1, "10.0.0.1"), ro(), "10.0.0.2 (must be none)");
-        differs(wanted(1, "10.0.0.1", "10.0.0.2", "fd00::9"), ro(), "fd00");
-        if (knowsTtls()) {
-            differs(
-                    new WantedNames(group, 1, epochName(), List.of(new AddressName(rw(), List.of("10.0.0.1"), 60))),
-                    rw(),
+        assertDiffers(desired(2, "10.0.0.1", "10.0.0.2"), epochName(), "1 (must be 2)");
+        assertDiffers(desired(1, "10.0.0.9", "10.0.0.2"), writeName(), "10.0.0.1 (must be 10.0.0.9)");
+        assertDiffers(desired(1, "10.0.0.1"), readName(), "10.0.0.2 (must be none)");
+        assertDiffers(desired(1, "10.0.0.1", "10.0.0.2", "fd00::9"), readName(), "fd00");
+        if (supportsTtls()) {
+            assertDiffers(
+                    new DesiredRecords(
+                            group, 1, epochName(), List.of(new AddressName(writeName(), List.of("10.0.0.1"), 60))),
+                    writeName(),
                     "TTL: 1 (must be 60)");
         }
-        differs(
-                new WantedNames("none", 1, "_ha-epoch.none", List.of(new AddressName("none", List.of("10.0.0.1"), 1))),
+        assertDiffers(
+                new DesiredRecords(
+                        "none", 1, "_ha-epoch.none", List.of(new AddressName("none", List.of("10.0.0.1"), 1))),
                 "_ha-epoch.none",
                 "none (must be 1)");
     }
 
-    private void differs(WantedNames wanted, String... words) {
-        assertThat(provider().readBack(wanted, LIMIT)).isNotEmpty().allSatisfy(reading -> {
-            assertThat(reading.state()).isEqualTo(State.DIFFERS);
-            assertThat(reading.detail()).contains(words);
+    private void assertDiffers(DesiredRecords desired, String... fragments) {
+        assertThat(provider().readBack(desired, TIMEOUT)).isNotEmpty().allSatisfy(result -> {
+            assertThat(result.state()).isEqualTo(State.DIFFERS);
+            assertThat(result.detail()).contains(fragments);
         });
     }
 
     @Test
-    void severalGroupsAtOnceEachByItsOwnEpoch() {
-        WantedNames stale = ofGroup("stale", 1, "10.0.0.1");
-        published(another(), ofGroup("stale", 2, "10.0.0.2"));
+    void batchChecksEachGroupsEpochSeparately() {
+        DesiredRecords stale = recordsForGroup("stale", 1, "10.0.0.1");
+        assertPublishes(secondProvider(), recordsForGroup("stale", 2, "10.0.0.2"));
         AddressName name = new AddressName(group + "-twice", List.of("10.0.0.1"), 1);
-        WantedNames wrong = new WantedNames(group + "-wrong", 1, "_ha-epoch.wrong", List.of(name, name));
-        published(provider(), ofGroup("known", 1, "10.0.0.1"));
-        List<WantedNames> all = List.of(
-                ofGroup("new", 1, "10.0.0.7"),
+        DesiredRecords invalid = new DesiredRecords(group + "-wrong", 1, "_ha-epoch.wrong", List.of(name, name));
+        assertPublishes(provider(), recordsForGroup("known", 1, "10.0.0.1"));
+        List<DesiredRecords> groups = List.of(
+                recordsForGroup("new", 1, "10.0.0.7"),
                 stale,
-                wrong,
-                ofGroup("known", 2, "10.0.0.8"),
-                ofGroup("last", 9, "fd00::9"));
+                invalid,
+                recordsForGroup("known", 2, "10.0.0.8"),
+                recordsForGroup("last", 9, "fd00::9"));
 
-        List<PublishOutcome> outcomes = provider().publish(all, LIMIT);
+        List<PublishOutcome> outcomes = provider().publish(groups, TIMEOUT);
 
         assertThat(outcomes)
                 .extracting(PublishOutcome::result)
@@ -249,41 +254,43 @@ public abstract class DnsProviderContract {
         assertThat(lookup(group + "-stale")).containsExactly("10.0.0.2");
         assertThat(lookup(group + "-known")).containsExactly("10.0.0.8");
         assertThat(lookup(group + "-last")).containsExactly("fd00::9");
-        assertThat(provider().readBack(all, LIMIT)).hasSize(all.size());
-        assertThat(provider().readBack(all, LIMIT))
-                .allSatisfy(readings -> assertThat(readings).isNotEmpty())
-                .extracting(readings -> readings.get(0).state())
+        assertThat(provider().readBack(groups, TIMEOUT)).hasSize(groups.size());
+        assertThat(provider().readBack(groups, TIMEOUT))
+                .allSatisfy(results -> assertThat(results).isNotEmpty())
+                .extracting(results -> results.get(0).state())
                 .containsExactly(State.MATCHES, State.DIFFERS, State.DIFFERS, State.MATCHES, State.MATCHES);
     }
 
     /** More than one message can hold, and than one datagram or connection need bear. */
     @Test
-    void manyGroupsAtOnce() {
-        List<WantedNames> all = new ArrayList<>();
+    void publishesAndVerifiesLargeBatch() {
+        List<DesiredRecords> groups = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
-            all.add(ofGroup("many-" + i, 1, "10.4." + i / 250 + "." + i % 250));
+            groups.add(recordsForGroup("many-" + i, 1, "10.4." + i / 250 + "." + i % 250));
         }
-        assertThat(provider().publish(all, LIMIT))
+        assertThat(provider().publish(groups, TIMEOUT))
                 .hasSize(500)
                 .extracting(PublishOutcome::result)
                 .containsOnly(Result.PUBLISHED);
-        assertThat(provider().readBack(all, LIMIT))
+        assertThat(provider().readBack(groups, TIMEOUT))
                 .hasSize(500)
-                .allSatisfy(readings ->
-                        assertThat(readings).extracting(ServerReading::state).containsOnly(State.MATCHES));
+                .allSatisfy(results -> assertThat(results)
+                        .extracting(VerificationResult::state)
+                        .containsOnly(State.MATCHES));
         assertThat(lookup(group + "-many-499")).containsExactly("10.4.1.249");
-        assertThat(provider().publish(List.of(), LIMIT)).isEmpty();
-        assertThat(provider().readBack(List.of(), LIMIT)).isEmpty();
+        assertThat(provider().publish(List.of(), TIMEOUT)).isEmpty();
+        assertThat(provider().readBack(List.of(), TIMEOUT)).isEmpty();
     }
 
-    private WantedNames ofGroup(String suffix, long epoch, String address) {
+    private DesiredRecords recordsForGroup(String suffix, long epoch, String address) {
         String name = group + "-" + suffix;
-        return new WantedNames(name, epoch, "_ha-epoch." + name, List.of(new AddressName(name, List.of(address), 1)));
+        return new DesiredRecords(
+                name, epoch, "_ha-epoch." + name, List.of(new AddressName(name, List.of(address), 1)));
     }
 
     /** Masters that don't know of each other publish all epochs in random order: the zone only ever goes forward. */
     @Test
-    void racingPublishersNeverGoBack() throws Exception {
+    void concurrentPublishersNeverLowerEpoch() throws Exception {
         int epochs = 40;
         List<Long> order = new ArrayList<>();
         for (long epoch = 1; epoch <= epochs; epoch++) {
@@ -292,40 +299,40 @@ public abstract class DnsProviderContract {
         long seed = System.nanoTime();
         Collections.shuffle(order, new Random(seed));
         AtomicInteger next = new AtomicInteger();
-        CountDownLatch watching = new CountDownLatch(1);
+        CountDownLatch watcherStarted = new CountDownLatch(1);
         AtomicBoolean racing = new AtomicBoolean(true);
         ExecutorService threads = Executors.newFixedThreadPool(5);
         List<Future<?>> publishers = new ArrayList<>();
-        List<Long> seen = new ArrayList<>();
-        List<String> torn = new ArrayList<>();
+        List<Long> seenEpochs = new ArrayList<>();
+        List<String> tornReads = new ArrayList<>();
         try {
             Future<?> watcher = threads.submit(() -> {
-                boolean last = false;
-                while (!last) {
-                    last = !racing.get(); // one more look after the end, so that it always sees something
-                    watching.countDown();
+                boolean lastPass = false;
+                while (!lastPass) {
+                    lastPass = !racing.get(); // one more look after the end, so that it always sees something
+                    watcherStarted.countDown();
                     List<String> texts = epochTexts(epochName());
                     if (texts.size() > 1) {
-                        torn.add("several epochs: " + texts);
+                        tornReads.add("several epochs: " + texts);
                     }
                     for (String text : texts) {
-                        seen.add(Long.parseLong(text));
+                        seenEpochs.add(Long.parseLong(text));
                     }
                 }
             });
-            watching.await();
+            watcherStarted.await();
             for (int i = 0; i < 4; i++) {
-                DnsProvider provider = i % 2 == 0 ? provider() : another();
+                DnsProvider provider = i % 2 == 0 ? provider() : secondProvider();
                 publishers.add(threads.submit(() -> {
-                    for (int at = next.getAndIncrement(); at < epochs; at = next.getAndIncrement()) {
-                        long epoch = order.get(at);
-                        PublishOutcome outcome = provider.publish(ofEpoch(epoch), LIMIT);
+                    for (int index = next.getAndIncrement(); index < epochs; index = next.getAndIncrement()) {
+                        long epoch = order.get(index);
+                        PublishOutcome outcome = provider.publish(recordsForEpoch(epoch), TIMEOUT);
                         assertThat(outcome.result())
                                 .as("epoch %d, seed %d: %s", epoch, seed, outcome.detail())
                                 .isIn(
                                         Result.PUBLISHED,
                                         Result.NEWER_EPOCH,
-                                        comparesAndSets() ? Result.PUBLISHED : Result.UNKNOWN);
+                                        supportsCompareAndSet() ? Result.PUBLISHED : Result.UNKNOWN);
                     }
                 }));
             }
@@ -339,25 +346,25 @@ public abstract class DnsProviderContract {
             threads.shutdownNow();
         }
 
-        assertThat(torn).as("seed %d", seed).isEmpty();
-        assertThat(seen).as("seed %d", seed).isNotEmpty();
-        if (comparesAndSets()) {
-            assertThat(seen).as("seed %d", seed).isSorted();
+        assertThat(tornReads).as("seed %d", seed).isEmpty();
+        assertThat(seenEpochs).as("seed %d", seed).isNotEmpty();
+        if (supportsCompareAndSet()) {
+            assertThat(seenEpochs).as("seed %d", seed).isSorted();
         } else {
-            published(provider(), ofEpoch(epochs)); // as after the leader's next regular read-back
+            assertPublishes(provider(), recordsForEpoch(epochs)); // as after the leader's next regular read-back
         }
         assertThat(epochTexts(epochName())).containsExactly(Integer.toString(epochs));
-        assertThat(provider().readBack(ofEpoch(epochs), LIMIT))
-                .anySatisfy(reading -> assertThat(reading.state()).isEqualTo(State.MATCHES));
+        assertThat(provider().readBack(recordsForEpoch(epochs), TIMEOUT))
+                .anySatisfy(result -> assertThat(result.state()).isEqualTo(State.MATCHES));
     }
 
     /** All names tell the epoch, so that a mixture of two updates would show. */
-    private WantedNames ofEpoch(long epoch) {
-        return wanted(epoch, "10.1.0." + epoch, "10.2.0." + epoch, "10.3.0." + epoch);
+    private DesiredRecords recordsForEpoch(long epoch) {
+        return desired(epoch, "10.1.0." + epoch, "10.2.0." + epoch, "10.3.0." + epoch);
     }
 
-    protected void published(DnsProvider provider, WantedNames wanted) {
-        PublishOutcome outcome = provider.publish(wanted, LIMIT);
+    protected void assertPublishes(DnsProvider provider, DesiredRecords desired) {
+        PublishOutcome outcome = provider.publish(desired, TIMEOUT);
         assertThat(outcome.result()).as(outcome.detail()).isEqualTo(Result.PUBLISHED);
         assertThat(outcome.detail()).isEmpty();
     }

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -9,13 +9,13 @@ import picocli.CommandLine.Parameters;
         description = {
             "Acknowledges that a group has failed over by itself. It needn't wait any more before it does so again."
         })
-final class AckCommand extends ActCommand {
+final class AckCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
     @Override
     int run(AdminClient client) throws CliException {
-        send(client, new Act.Ack(group, user(), why()));
+        send(client, new AdminCommand.Ack(group, user(), reason()));
         return ExitCode.OK;
     }
 }

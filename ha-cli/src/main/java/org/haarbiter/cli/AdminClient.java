@@ -21,15 +21,15 @@ import java.util.zip.GZIPInputStream;
 import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocketFactory;
-import org.haarbiter.admin.ErrorView;
-import org.haarbiter.link.CertificateNames;
-import org.haarbiter.link.PeerRules;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.settings.OwnerOnlyFile;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Printable;
+import org.haarbiter.common.api.ErrorView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.IdentityRules;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,47 +37,47 @@ import org.jspecify.annotations.Nullable;
  * to addresses in the settings, since any receiver could use it. For one thread.
  */
 final class AdminClient {
-    private static final int CONNECT_LIMIT_MILLIS = 1_500;
-    private static final long NO_LEADER_PATIENCE_MILLIS = 3_000;
-    private static final long ROUND_GAP_MILLIS = 200;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_500;
+    private static final long NO_LEADER_GRACE_MILLIS = 3_000;
+    private static final long RETRY_DELAY_MILLIS = 200;
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{16,512}");
-    private static final int ANSWER_LIMIT_BYTES = 64 << 20;
+    private static final int MAX_RESPONSE_BYTES = 64 << 20;
 
     /** A master's answer, other than one about the leadership. */
-    record Answer(int status, String body) {}
+    record Response(int status, String body) {}
 
-    private static final class NotReachedException extends Exception {
+    private static final class RequestFailedException extends Exception {
         private static final long serialVersionUID = 1L;
 
         /** True where the request may have been carried out all the same. */
         private final boolean sent;
 
-        NotReachedException(String sentence, boolean sent) {
-            super(sentence);
+        RequestFailedException(String message, boolean sent) {
+            super(message);
             this.sent = sent;
         }
     }
 
-    private final List<Endpoint> masters;
-    private final @Nullable SSLSocketFactory sockets;
+    private final List<HostPort> masters;
+    private final @Nullable SSLSocketFactory socketFactory;
     private final @Nullable String token;
-    private final long limitMillis;
-    private final RecordReader records = new RecordReader();
+    private final long timeoutMillis;
+    private final JsonRecordReader jsonReader = new JsonRecordReader();
 
     /** The master that answered last; it is asked first. */
-    private @Nullable Endpoint last;
+    private @Nullable HostPort lastMaster;
 
     /**
      * Reads the files that the settings name.
      *
      * @throws CliException if a file can't be used
      */
-    AdminClient(MastersSetting setting, long limitMillis) throws CliException {
-        this.masters = setting.masters();
-        this.limitMillis = limitMillis;
+    AdminClient(ClientConfig config, long timeoutMillis) throws CliException {
+        this.masters = config.masters();
+        this.timeoutMillis = timeoutMillis;
         try {
-            this.sockets = sockets(setting);
-            Path file = setting.tokenFile();
+            this.socketFactory = createSocketFactory(config);
+            Path file = config.tokenFile();
             this.token = file == null ? null : OwnerOnlyFile.read(file).strip();
         } catch (SettingsException e) {
             throw new CliException(ExitCode.USAGE, String.valueOf(e.getMessage()));
@@ -85,10 +85,10 @@ final class AdminClient {
         if (token != null && !TOKEN.matcher(token).matches()) {
             throw new CliException(
                     ExitCode.USAGE,
-                    setting.tokenFile() + ": must hold one token and nothing else, of 16 to 512 characters");
+                    config.tokenFile() + ": must hold one token and nothing else, of 16 to 512 characters");
         }
-        for (Endpoint master : masters) {
-            if (token != null && sockets == null && !master.onLoopback()) {
+        for (HostPort master : masters) {
+            if (token != null && socketFactory == null && !master.onLoopback()) {
                 throw new CliException(
                         ExitCode.USAGE,
                         "--token-file: a token isn't sent to " + master
@@ -97,59 +97,60 @@ final class AdminClient {
         }
     }
 
-    private static @Nullable SSLSocketFactory sockets(MastersSetting setting) {
-        Path ca = setting.ca();
+    private static @Nullable SSLSocketFactory createSocketFactory(ClientConfig config) {
+        Path ca = config.ca();
         if (ca == null) {
             return null;
         }
-        Path certificate = setting.certificate();
-        Path key = setting.key();
-        TlsSettings own = certificate == null || key == null ? null : new TlsSettings(certificate, key, ca, true);
-        return Tls.trusting(ca, own, AdminClient::isNoAgent).getSocketFactory();
+        Path certificate = config.certificate();
+        Path key = config.key();
+        TlsSettings clientTls = certificate == null || key == null ? null : new TlsSettings(certificate, key, ca, true);
+        return TlsContext.trustingContext(ca, clientTls, AdminClient::rejectAgentCertificate)
+                .getSocketFactory();
     }
 
     /**
      * Rejects an agent's certificate. With the stolen key of an agent on a master's host, an attacker could pose as that master and
      * receive a token. Masters may have names of their own by their settings, so only an agent's name can be recognized.
      */
-    private static @Nullable String isNoAgent(CertificateNames names) {
-        return PeerRules.USUAL.anyAgent(names)
+    private static @Nullable String rejectAgentCertificate(CertificateNames names) {
+        return IdentityRules.DEFAULTS.isAnyAgent(names)
                 ? "an agent answers there and no master, with the certificate of " + names + ": nothing was sent"
                 : null;
     }
 
     /** Whether the masters prove who they are. */
-    boolean encrypted() {
-        return sockets != null;
+    boolean isEncrypted() {
+        return socketFactory != null;
     }
 
     /** Fetches a view, and returns its body. */
     String get(String path) throws CliException {
-        return checked(ask("GET", path, ""));
+        return requireSuccess(request("GET", path, ""));
     }
 
     /** Sends a command, and returns the answer: accepted (200) or refused (409). */
-    Answer post(String path, Object body) throws CliException {
-        Answer answer = ask("POST", path, write(body));
-        if (answer.status() != 200 && answer.status() != 409) {
-            checked(answer);
+    Response post(String path, Object body) throws CliException {
+        Response response = request("POST", path, toJson(body));
+        if (response.status() != 200 && response.status() != 409) {
+            requireSuccess(response);
         }
-        return answer;
+        return response;
     }
 
     <T> T read(String body, Class<T> type) throws CliException {
         try {
-            return records.read(body, type);
+            return jsonReader.read(body, type);
         } catch (IOException e) {
             throw new CliException(
-                    ExitCode.REFUSED,
-                    "the answer isn't a " + type.getSimpleName() + ": " + reason(e)
+                    ExitCode.REJECTED,
+                    "the answer isn't a " + type.getSimpleName() + ": " + describe(e)
                             + " (is --masters an ha-master's admin address, and of this version?)");
         }
     }
 
     /** An object of the API as JSON. */
-    static String write(Object body) throws CliException {
+    static String toJson(Object body) throws CliException {
         try {
             return new ObjectMapper().writeValueAsString(body);
         } catch (JsonProcessingException e) {
@@ -157,60 +158,60 @@ final class AdminClient {
         }
     }
 
-    private static String reason(IOException e) {
+    private static String describe(IOException e) {
         return e instanceof JsonProcessingException json ? json.getOriginalMessage() : String.valueOf(e.getMessage());
     }
 
-    private String checked(Answer answer) throws CliException {
-        if (answer.status() == 200) {
-            return answer.body();
+    private String requireSuccess(Response response) throws CliException {
+        if (response.status() == 200) {
+            return response.body();
         }
-        ErrorView error = error(answer);
+        ErrorView error = parseError(response);
         int code = switch (error.error()) {
             case "not-found" -> ExitCode.NOT_FOUND;
             case "bad-request" -> ExitCode.USAGE;
             case "no-leader", "not-leader" -> ExitCode.NO_LEADER;
             case "unauthenticated", "forbidden" -> ExitCode.NOT_ALLOWED;
             case "timeout" -> ExitCode.INCOMPLETE;
-            default -> ExitCode.REFUSED;
+            default -> ExitCode.REJECTED;
         };
-        String sentence = code == ExitCode.NOT_ALLOWED ? "not allowed: " + error.sentence() : error.sentence();
-        throw new CliException(code, sentence, answer.body());
+        String message = code == ExitCode.NOT_ALLOWED ? "not allowed: " + error.sentence() : error.sentence();
+        throw new CliException(code, message, response.body());
     }
 
-    private ErrorView error(Answer answer) throws CliException {
+    private ErrorView parseError(Response response) throws CliException {
         try {
-            return records.read(answer.body(), ErrorView.class);
+            return jsonReader.read(response.body(), ErrorView.class);
         } catch (IOException e) {
             throw new CliException(
-                    ExitCode.REFUSED,
-                    "answer " + answer.status() + " isn't an ha-master's: " + firstLine(answer.body())
+                    ExitCode.REJECTED,
+                    "answer " + response.status() + " isn't an ha-master's: " + firstLine(response.body())
                             + " (is --masters an ha-master's admin address?)");
         }
     }
 
     /** Asks the masters in turn until there is a leader, for as long as an election may take. */
-    private Answer ask(String method, String path, String body) throws CliException {
+    private Response request(String method, String path, String body) throws CliException {
         long start = System.nanoTime();
-        long patience = Math.min(limitMillis, NO_LEADER_PATIENCE_MILLIS);
+        long graceMillis = Math.min(timeoutMillis, NO_LEADER_GRACE_MILLIS);
         while (true) {
-            Answer leaderless = null;
+            Response noLeaderResponse = null;
             List<String> failures = new ArrayList<>();
-            ArrayDeque<Endpoint> next = new ArrayDeque<>(masters);
-            if (last != null) {
-                next.addFirst(last);
+            ArrayDeque<HostPort> pending = new ArrayDeque<>(masters);
+            if (lastMaster != null) {
+                pending.addFirst(lastMaster);
             }
-            TreeSet<Endpoint> asked = new TreeSet<>();
-            TreeSet<Endpoint> answered = new TreeSet<>();
-            while (!next.isEmpty()) {
-                Endpoint master = next.removeFirst();
-                if (!asked.add(master)) {
+            TreeSet<HostPort> tried = new TreeSet<>();
+            TreeSet<HostPort> responded = new TreeSet<>();
+            while (!pending.isEmpty()) {
+                HostPort master = pending.removeFirst();
+                if (!tried.add(master)) {
                     continue;
                 }
-                Answer answer;
+                Response response;
                 try {
-                    answer = exchange(master, method, path, body, remaining(start));
-                } catch (NotReachedException e) {
+                    response = exchange(master, method, path, body, remainingMillis(start));
+                } catch (RequestFailedException e) {
                     failures.add(e.getMessage());
                     if (e.sent && method.equals("POST")) {
                         // Asked a second time it might be carried out twice.
@@ -221,49 +222,49 @@ final class AdminClient {
                     }
                     continue;
                 }
-                answered.add(master);
-                if (answer.status() == 307 || answer.status() == 503) {
-                    ErrorView error = error(answer);
+                responded.add(master);
+                if (response.status() == 307 || response.status() == 503) {
+                    ErrorView error = parseError(response);
                     if (error.leader() != null) {
-                        Endpoint leader = endpoint(error.leader());
+                        HostPort leader = parseLeader(error.leader());
                         if (token != null && !masters.contains(leader)) {
                             throw new CliException(
                                     ExitCode.NO_LEADER,
                                     master + " names " + leader + " as the leader, which isn't among the masters of"
                                             + " --masters, HA_MASTERS or hactl.yaml: the token isn't sent there (name"
                                             + " all masters' admin addresses as they themselves do)",
-                                    answer.body());
+                                    response.body());
                         }
-                        next.addFirst(leader);
-                        leaderless = answer;
+                        pending.addFirst(leader);
+                        noLeaderResponse = response;
                         continue;
                     }
                     if (error.error().equals("no-leader")) {
-                        leaderless = answer;
+                        noLeaderResponse = response;
                         continue;
                     }
                 }
-                last = master;
-                return answer;
+                lastMaster = master;
+                return response;
             }
-            if (leaderless == null) {
+            if (noLeaderResponse == null) {
                 throw new CliException(
                         ExitCode.UNREACHABLE,
                         "no master can be reached: " + String.join("; ", failures)
                                 + " (is ha-master running there? the databases go on without it; see --masters)");
             }
-            if (elapsedMillis(start) + ROUND_GAP_MILLIS >= patience) {
-                ErrorView error = error(leaderless);
+            if (elapsedMillis(start) + RETRY_DELAY_MILLIS >= graceMillis) {
+                ErrorView error = parseError(noLeaderResponse);
                 throw new CliException(
                         ExitCode.NO_LEADER,
                         (error.leader() == null
                                         ? error.sentence()
                                         : "the leader " + error.leader()
-                                                + (answered.contains(endpoint(error.leader()))
+                                                + (responded.contains(parseLeader(error.leader()))
                                                         ? " responds, but is not acting as the leader"
                                                         : " can't be reached"))
                                 + (failures.isEmpty() ? "" : "; " + String.join("; ", failures)),
-                        leaderless.body());
+                        noLeaderResponse.body());
             }
             pause();
         }
@@ -271,35 +272,35 @@ final class AdminClient {
 
     private static void pause() throws CliException {
         try {
-            Thread.sleep(ROUND_GAP_MILLIS);
+            Thread.sleep(RETRY_DELAY_MILLIS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(ExitCode.INCOMPLETE, "interrupted");
         }
     }
 
-    private Answer exchange(Endpoint master, String method, String path, String body, int remainingMillis)
-            throws NotReachedException {
+    private Response exchange(HostPort master, String method, String path, String body, int remainingMillis)
+            throws RequestFailedException {
         boolean sent = false;
         try {
             HttpURLConnection connection =
-                    (HttpURLConnection) URI.create((sockets == null ? "http://" : "https://") + master + path)
+                    (HttpURLConnection) URI.create((socketFactory == null ? "http://" : "https://") + master + path)
                             .toURL()
                             .openConnection(Proxy.NO_PROXY);
-            if (connection instanceof HttpsURLConnection secure && sockets != null) {
-                secure.setSSLSocketFactory(sockets);
+            if (connection instanceof HttpsURLConnection secure && socketFactory != null) {
+                secure.setSSLSocketFactory(socketFactory);
             }
             if (token != null) {
                 connection.setRequestProperty("Authorization", "Bearer " + token);
             }
-            connection.setConnectTimeout(Math.min(CONNECT_LIMIT_MILLIS, remainingMillis));
+            connection.setConnectTimeout(Math.min(CONNECT_TIMEOUT_MILLIS, remainingMillis));
             connection.setReadTimeout(remainingMillis);
             connection.setInstanceFollowRedirects(false);
             connection.setRequestMethod(method);
             connection.setRequestProperty("Accept-Encoding", "gzip");
-            boolean acts = method.equals("POST");
+            boolean isPost = method.equals("POST");
             byte[] bytes = body.getBytes(StandardCharsets.UTF_8);
-            if (acts) {
+            if (isPost) {
                 connection.setRequestProperty("X-HA-Arbiter", "1");
                 connection.setRequestProperty("Content-Type", "application/json");
                 connection.setDoOutput(true);
@@ -307,7 +308,7 @@ final class AdminClient {
                 connection.setFixedLengthStreamingMode(bytes.length);
             }
             connection.connect();
-            if (acts) {
+            if (isPost) {
                 sent = true;
                 try (OutputStream out = connection.getOutputStream()) {
                     out.write(bytes);
@@ -316,44 +317,45 @@ final class AdminClient {
             int status = connection.getResponseCode();
             InputStream in = status < 400 ? connection.getInputStream() : connection.getErrorStream();
             if (in == null) {
-                return new Answer(status, "");
+                return new Response(status, "");
             }
             try (in;
                     InputStream plain = "gzip".equals(connection.getContentEncoding()) ? new GZIPInputStream(in) : in) {
                 // It goes to a terminal as it is.
-                return new Answer(
+                return new Response(
                         status,
-                        Printable.lines(new String(plain.readNBytes(ANSWER_LIMIT_BYTES), StandardCharsets.UTF_8)));
+                        TextSanitizer.sanitizeLines(
+                                new String(plain.readNBytes(MAX_RESPONSE_BYTES), StandardCharsets.UTF_8)));
             }
         } catch (ConnectException e) {
-            throw new NotReachedException(master + " refuses connections", false);
+            throw new RequestFailedException(master + " refuses connections", false);
         } catch (SocketTimeoutException e) {
-            throw new NotReachedException(
+            throw new RequestFailedException(
                     master + (sent ? " gave no answer within " + remainingMillis + " ms" : " doesn't answer"), sent);
         } catch (SSLException e) {
-            throw new NotReachedException(
+            throw new RequestFailedException(
                     master + ": TLS: " + e.getMessage()
                             + " (is its admin port encrypted, of the authority in --ca, and named in its certificate? does"
                             + " it trust --cert?)",
                     sent);
         } catch (IOException e) {
-            throw new NotReachedException(
+            throw new RequestFailedException(
                     master + ": " + e.getMessage()
-                            + (sockets == null ? " (where its admin port is encrypted, give --ca)" : ""),
+                            + (socketFactory == null ? " (where its admin port is encrypted, give --ca)" : ""),
                     sent);
         }
     }
 
-    private static Endpoint endpoint(String text) throws CliException {
+    private static HostPort parseLeader(String text) throws CliException {
         try {
-            return Endpoint.parse(text);
+            return HostPort.parse(text);
         } catch (IllegalArgumentException e) {
-            throw new CliException(ExitCode.REFUSED, "a master names a leader that can't be asked: " + e.getMessage());
+            throw new CliException(ExitCode.REJECTED, "a master names a leader that can't be asked: " + e.getMessage());
         }
     }
 
-    private int remaining(long start) {
-        return (int) Math.max(100, Math.min(Integer.MAX_VALUE, limitMillis - elapsedMillis(start)));
+    private int remainingMillis(long start) {
+        return (int) Math.max(100, Math.min(Integer.MAX_VALUE, timeoutMillis - elapsedMillis(start)));
     }
 
     private static long elapsedMillis(long start) {

@@ -9,13 +9,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.haarbiter.settings.Section;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsSection;
 
 /** The settings of the agents of imported groups, one file each: {@code DIR/GROUP/HOST-PORT/ha-agent.yaml}. */
 final class AgentFiles {
     private static final int FIRST_AGENT_PORT = 7401;
-    private static final String NAME = "ha-agent.yaml";
+    private static final String FILE_NAME = "ha-agent.yaml";
 
     /** One agent's file. */
     private record AgentFile(String group, Path path, String text) {}
@@ -30,29 +30,29 @@ final class AgentFiles {
      */
     AgentFiles(Path directory, List<ImportedGroup> groups, List<String> masters, String profile, String site)
             throws CliException {
-        Map<String, Integer> agentsOfHosts = new TreeMap<>();
+        Map<String, Integer> agentsPerHost = new TreeMap<>();
         for (ImportedGroup group : groups) {
             for (String address : group.expected().members()) {
-                Endpoint server = Endpoint.parse(address);
-                int agents = agentsOfHosts.merge(server.host(), 1, Integer::sum);
-                String member = member(server);
-                Path path = directory.resolve(group.name()).resolve(member).resolve(NAME);
+                HostPort server = HostPort.parse(address);
+                int agentNumber = agentsPerHost.merge(server.host(), 1, Integer::sum);
+                String member = memberName(server);
+                Path path = directory.resolve(group.name()).resolve(member).resolve(FILE_NAME);
                 if (Files.exists(path)) {
                     throw new CliException(
                             ExitCode.USAGE,
                             "--agents: " + path
                                     + " is there already (must be a directory without it; nothing was written)");
                 }
-                files.add(
-                        new AgentFile(group.name(), path, text(group, server, member, agents, masters, profile, site)));
+                files.add(new AgentFile(
+                        group.name(), path, render(group, server, member, agentNumber, masters, profile, site)));
             }
         }
     }
 
     /** The server's address, in a form that is valid as a member's name and as a directory's name. */
-    private static String member(Endpoint server) throws CliException {
+    private static String memberName(HostPort server) throws CliException {
         String name = (server.host() + "-" + server.port()).replace(':', '-').replaceFirst("^-+", "");
-        if (!Section.NAME.matcher(name).matches()) {
+        if (!SettingsSection.NAME.matcher(name).matches()) {
             throw new CliException(
                     ExitCode.USAGE,
                     "--agents: " + server + " can't be a member's name (write this agent's settings by hand, after"
@@ -61,17 +61,18 @@ final class AgentFiles {
         return name;
     }
 
-    private static String text(
+    private static String render(
             ImportedGroup group,
-            Endpoint server,
+            HostPort server,
             String member,
-            int agents,
+            int agentNumber,
             List<String> masters,
             String profile,
             String site) {
-        Endpoint agent = new Endpoint(server.host(), FIRST_AGENT_PORT - 1 + agents);
+        HostPort agent = new HostPort(server.host(), FIRST_AGENT_PORT - 1 + agentNumber);
         // Agents that share a host must not share a state directory.
-        String state = "/var/lib/ha-arbiter/agent" + (agents == 1 ? "" : "/" + group.name() + "-" + member);
+        String stateDirectory =
+                "/var/lib/ha-arbiter/agent" + (agentNumber == 1 ? "" : "/" + group.name() + "-" + member);
         return """
                 # Written by hactl import sentinel. Every key there is: docs/configuration.md.
 
@@ -104,21 +105,21 @@ final class AgentFiles {
                                                 masters.stream()
                                                         .map(ImportedGroup::quoted)
                                                         .toList()) + "]",
-                        state,
+                        stateDirectory,
                         profile);
     }
 
     /**
      * Writes the planned files.
      *
-     * @param without the groups whose agents need no file
+     * @param excludedGroups the groups whose agents need no file
      * @return the paths of the written files
      * @throws CliException if a file can't be written; the files before it then remain
      */
-    List<String> write(List<String> without) throws CliException {
+    List<String> write(List<String> excludedGroups) throws CliException {
         List<String> written = new ArrayList<>();
         for (AgentFile file : files) {
-            if (without.contains(file.group())) {
+            if (excludedGroups.contains(file.group())) {
                 continue;
             }
             try {

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.Load;
 import org.snakeyaml.engine.v2.api.LoadSettings;
@@ -20,8 +20,8 @@ import picocli.CommandLine.Parameters;
             "Carries out a plan that hactl plan -o json or yaml has written. Refused where the group has switched since, or where its"
                     + " candidate can't take over any more."
         })
-final class ApplyCommand extends SwitchingCommand {
-    private static final long MOST_BYTES = 1 << 20;
+final class ApplyCommand extends AwaitSwitchCommand {
+    private static final long MAX_BYTES = 1 << 20;
 
     @Parameters(paramLabel = "PLAN-FILE", description = "The plan.")
     private @Nullable Path file;
@@ -29,55 +29,55 @@ final class ApplyCommand extends SwitchingCommand {
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
-        Map<?, ?> plan = read();
-        String kind = text(plan, "kind");
+        Map<?, ?> plan = readPlan();
+        String kind = requireText(plan, "kind");
         if (!List.of("switchover", "failover").contains(kind)) {
-            throw wrong("kind: '" + kind + "' (must be switchover or failover)");
+            throw invalidPlan("kind: '" + kind + "' (must be switchover or failover)");
         }
-        String to = text(plan, "to");
+        String to = requireText(plan, "to");
         if (!(plan.get("epoch") instanceof Number epoch) || epoch.longValue() < 1) {
-            throw wrong("epoch: " + plan.get("epoch") + " (must be the group's epoch when it was planned)");
+            throw invalidPlan("epoch: " + plan.get("epoch") + " (must be the group's epoch when it was planned)");
         }
         if (!Boolean.TRUE.equals(plan.get("accepted"))) {
-            throw wrong("the planned " + kind + " would have been refused then: " + plan.get("sentence")
+            throw invalidPlan("the planned " + kind + " would have been refused then: " + plan.get("sentence")
                     + " (make a new plan)");
         }
-        String group = text(plan, "group");
-        Act act = kind.equals("failover")
-                ? new Act.Failover(group, to, false, epoch.longValue(), user(), why())
-                : new Act.Switchover(group, to, epoch.longValue(), 0, user(), why());
-        return perform(client, group, to, act, (before, primary) -> primary.equals(to));
+        String group = requireText(plan, "group");
+        AdminCommand command = kind.equals("failover")
+                ? new AdminCommand.Failover(group, to, false, epoch.longValue(), user(), reason())
+                : new AdminCommand.Switchover(group, to, epoch.longValue(), 0, user(), reason());
+        return runSwitch(client, group, to, command, (before, primary) -> primary.equals(to));
     }
 
-    private Map<?, ?> read() throws CliException {
-        Path from = file;
-        if (from == null) {
+    private Map<?, ?> readPlan() throws CliException {
+        Path path = file;
+        if (path == null) {
             throw new CliException(ExitCode.USAGE, "which plan?");
         }
         try {
-            if (Files.size(from) > MOST_BYTES) {
-                throw wrong("larger than " + MOST_BYTES + " bytes");
+            if (Files.size(path) > MAX_BYTES) {
+                throw invalidPlan("larger than " + MAX_BYTES + " bytes");
             }
             // JSON is YAML.
-            Object read = new Load(LoadSettings.builder().build())
-                    .loadFromString(Files.readString(from, StandardCharsets.UTF_8));
-            if (read instanceof Map<?, ?> plan) {
+            Object parsed = new Load(LoadSettings.builder().build())
+                    .loadFromString(Files.readString(path, StandardCharsets.UTF_8));
+            if (parsed instanceof Map<?, ?> plan) {
                 return plan;
             }
-            throw wrong("it holds no mapping");
+            throw invalidPlan("it holds no mapping");
         } catch (IOException | YamlEngineException e) {
-            throw wrong(e instanceof IOException ? "can't be read: " + e : String.valueOf(e.getMessage()));
+            throw invalidPlan(e instanceof IOException ? "can't be read: " + e : String.valueOf(e.getMessage()));
         }
     }
 
-    private String text(Map<?, ?> plan, String key) throws CliException {
+    private String requireText(Map<?, ?> plan, String key) throws CliException {
         if (plan.get(key) instanceof String text && !text.isEmpty()) {
             return text;
         }
-        throw wrong(key + ": missing");
+        throw invalidPlan(key + ": missing");
     }
 
-    private CliException wrong(String problem) {
+    private CliException invalidPlan(String problem) {
         return new CliException(
                 ExitCode.USAGE, file + ": " + problem + " (must be a plan of hactl plan -o yaml or json)");
     }

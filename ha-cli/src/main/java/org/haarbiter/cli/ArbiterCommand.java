@@ -7,7 +7,7 @@ abstract class ArbiterCommand extends HactlCommand {
 
     @Override
     public final Integer call() throws CliException {
-        if (hactl().html() && !writesHtml()) {
+        if (hactl().isHtml() && !supportsHtml()) {
             throw htmlNotSupported();
         }
         return needsMasters() ? run(hactl().clusters()) : runWithoutMasters();
@@ -24,13 +24,13 @@ abstract class ArbiterCommand extends HactlCommand {
     }
 
     /** Whether the command supports {@code -o html}. */
-    boolean writesHtml() {
+    boolean supportsHtml() {
         return false;
     }
 
     /** Runs the command in the cluster that it is for. A command that is about several clusters does something else. */
     int run(Clusters clusters) throws CliException {
-        return run(clusters.client(groupGiven()));
+        return run(clusters.client(groupArgument()));
     }
 
     /** Runs the command, and returns the exit code. */
@@ -41,8 +41,8 @@ abstract class ArbiterCommand extends HactlCommand {
      * prints one master's local view, and the exit code says so.
      */
     final <T> int show(AdminClient client, String path, Class<T> type, Printer<T> printer) throws CliException {
-        Fetched view = fetch(client, path);
-        if (hactl().forMachines() && !hactl().html()) {
+        FetchResult view = fetch(client, path);
+        if (hactl().isMachineOutput() && !hactl().isHtml()) {
             hactl().print(view.body());
         } else {
             printer.print(client.read(view.body(), type));
@@ -51,19 +51,19 @@ abstract class ArbiterCommand extends HactlCommand {
     }
 
     /** The JSON of a view. The exit code is {@link ExitCode#NO_LEADER} for one master's local view, otherwise 0. */
-    record Fetched(String body, int exitCode) {}
+    record FetchResult(String body, int exitCode) {}
 
     /** Fetches the leader's view. Without a leader, it warns on standard error and fetches one master's local view. */
-    final Fetched fetch(AdminClient client, String path) throws CliException {
+    final FetchResult fetch(AdminClient client, String path) throws CliException {
         try {
-            return new Fetched(client.get(path), ExitCode.OK);
+            return new FetchResult(client.get(path), ExitCode.OK);
         } catch (CliException e) {
             if (e.exitCode() != ExitCode.NO_LEADER) {
                 throw e;
             }
             String body = client.get(path + (path.indexOf('?') < 0 ? "?" : "&") + "local=true");
-            hactl().surroundings().err().println("hactl: " + e.getMessage() + "; this is what one master knows");
-            return new Fetched(body, e.exitCode());
+            hactl().context().err().println("hactl: " + e.getMessage() + "; this is what one master knows");
+            return new FetchResult(body, e.exitCode());
         }
     }
 
@@ -74,23 +74,23 @@ abstract class ArbiterCommand extends HactlCommand {
         void print(T view) throws CliException;
     }
 
-    static String segment(String name) {
+    static String urlEncode(String name) {
         return java.net.URLEncoder.encode(name, java.nio.charset.StandardCharsets.UTF_8)
                 .replace("+", "%20");
     }
 
     /** Asks for confirmation on a terminal. Without a terminal, the confirmation must be given on the command line. */
     final void confirm(String question, String expected) throws CliException {
-        Surroundings surroundings = hactl().surroundings();
-        if (!surroundings.terminal()) {
+        CliEnvironment context = hactl().context();
+        if (!context.terminal()) {
             throw new CliException(
                     ExitCode.USAGE, question + " There is no terminal to ask on: add --yes if that is meant.");
         }
-        surroundings.err().print(question + " Type " + expected + " to go on: ");
-        surroundings.err().flush();
+        context.err().print(question + " Type " + expected + " to go on: ");
+        context.err().flush();
         String line;
         try {
-            line = surroundings.in().readLine();
+            line = context.in().readLine();
         } catch (IOException e) {
             throw new CliException(ExitCode.USAGE, "the answer can't be read: " + e.getMessage());
         }

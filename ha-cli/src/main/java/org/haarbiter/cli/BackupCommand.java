@@ -5,7 +5,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.TreeMap;
-import org.haarbiter.admin.Backup;
+import org.haarbiter.common.api.Backup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -35,11 +35,11 @@ final class BackupCommand extends ArbiterCommand {
             backup.verifiedState();
         } catch (IOException e) {
             throw new CliException(
-                    ExitCode.REFUSED, "The backup arrived damaged: " + e.getMessage() + ". Nothing was written.");
+                    ExitCode.REJECTED, "The backup arrived damaged: " + e.getMessage() + ". Nothing was written.");
         }
         if (backup.index() == 0) {
             throw new CliException(
-                    ExitCode.REFUSED,
+                    ExitCode.REJECTED,
                     "The master's state is empty, so there is nothing to back up. Nothing was written.");
         }
         try {
@@ -49,8 +49,8 @@ final class BackupCommand extends ArbiterCommand {
         } catch (IOException e) {
             throw new CliException(ExitCode.USAGE, file + " cannot be written: " + e + ".");
         }
-        if (hactl().forMachines()) {
-            hactl().print(AdminClient.write(new TreeMap<>(Map.of(
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(new TreeMap<>(Map.of(
                     "file", file,
                     "cluster", backup.cluster(),
                     "index", backup.index(),

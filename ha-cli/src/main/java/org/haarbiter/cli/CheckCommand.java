@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.StatusView;
 import org.haarbiter.cli.CheckReport.GroupResult;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Severity;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
             "Exits with 0 if there are no problems or only info, 8 if the worst is a warning, and 9 if one is critical."
         })
 final class CheckCommand extends ArbiterCommand {
-    private static final List<Path> AGENTS =
+    private static final List<Path> AGENT_PATHS =
             List.of(Path.of("/usr/sbin/ha-agent"), Path.of("/usr/lib/ha-arbiter/agent/bin/ha-agent"));
 
     /**
@@ -54,39 +54,39 @@ final class CheckCommand extends ArbiterCommand {
             description =
                     "An agent's settings, on its host: the server's settings, the account's privileges with the statement"
                             + " that grants what is missing, disk, ports, masters, certificates. Needs ha-agent there.")
-    private @Nullable Path agent;
+    private @Nullable Path agentConfig;
 
     /** The paths at which ha-agent is looked for. In a checkout it lies beside this hactl, whose launcher names the place. */
-    private static List<Path> agents() {
-        List<Path> agents = new ArrayList<>();
+    private static List<Path> agentPaths() {
+        List<Path> paths = new ArrayList<>();
         String home = System.getProperty("org.haarbiter.home");
         if (home != null) {
-            agents.add(Path.of(home, "scripts", "ha-agent"));
+            paths.add(Path.of(home, "scripts", "ha-agent"));
         }
-        agents.addAll(AGENTS);
-        return agents;
+        paths.addAll(AGENT_PATHS);
+        return paths;
     }
 
     @Override
     boolean needsMasters() {
-        return agent == null;
+        return agentConfig == null;
     }
 
     @Override
     int run(AdminClient client) throws CliException {
-        Fetched status = fetch(client, "/v1/status");
+        FetchResult status = fetch(client, "/v1/status");
         StatusView fleet = client.read(status.body(), StatusView.class);
         boolean local = status.exitCode() == ExitCode.NO_LEADER;
-        String only = group;
-        CheckReport report = only == null
+        String selectedGroup = group;
+        CheckReport report = selectedGroup == null
                 ? CheckReport.of(fleet.problems(), readAll(client, fleet.groups(), local))
                 : CheckReport.of(
                         fleet.problems().stream()
                                 .filter(problem -> !FLEET_ONLY_CODES.contains(problem.code()))
                                 .toList(),
-                        List.of(read(client, only, local)));
-        if (hactl().forMachines()) {
-            hactl().print(AdminClient.write(report));
+                        List.of(read(client, selectedGroup, local)));
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(report));
         } else {
             print(report);
         }
@@ -96,16 +96,18 @@ final class CheckCommand extends ArbiterCommand {
 
     private static List<GroupResult> readAll(AdminClient client, List<GroupSummary> groups, boolean local) {
         List<GroupResult> results = new ArrayList<>();
-        CliException outage = null;
+        CliException clusterFailure = null;
         for (GroupSummary summary : groups) {
             try {
                 results.add(
-                        outage == null ? read(client, summary.name(), local) : GroupResult.unreadable(summary, outage));
+                        clusterFailure == null
+                                ? read(client, summary.name(), local)
+                                : GroupResult.unreadable(summary, clusterFailure));
             } catch (CliException e) {
                 results.add(GroupResult.unreadable(summary, e));
                 if (e.exitCode() == ExitCode.UNREACHABLE || e.exitCode() == ExitCode.NO_LEADER) {
                     // Every further group would wait for the same timeout.
-                    outage = e;
+                    clusterFailure = e;
                 }
             }
         }
@@ -113,7 +115,7 @@ final class CheckCommand extends ArbiterCommand {
     }
 
     private static GroupResult read(AdminClient client, String name, boolean local) throws CliException {
-        String body = client.get("/v1/groups/" + segment(name) + (local ? "?local=true" : ""));
+        String body = client.get("/v1/groups/" + urlEncode(name) + (local ? "?local=true" : ""));
         return GroupResult.of(client.read(body, GroupView.class));
     }
 
@@ -125,18 +127,18 @@ final class CheckCommand extends ArbiterCommand {
             Severity worst = result.severity();
             rows.add(List.of(
                     result.group(),
-                    worst == null ? "ok" : worst.word(),
-                    Paint.orDash(String.join(", ", result.candidates()))));
+                    worst == null ? "ok" : worst.label(),
+                    TablePrinter.orDash(String.join(", ", result.candidates()))));
         }
         if (!rows.isEmpty()) {
-            out().print(hactl().paint().table(List.of("GROUP", "RESULT", "CANDIDATES"), rows));
+            out().print(hactl().printer().table(List.of("GROUP", "RESULT", "CANDIDATES"), rows));
             out().println();
         }
         String counts = Stream.of(Severity.CRITICAL, Severity.WARNING, Severity.INFO)
                 .map(severity -> problems.stream()
                                 .filter(problem -> problem.severity() == severity)
                                 .count()
-                        + " " + severity.word())
+                        + " " + severity.label())
                 .collect(Collectors.joining(", "));
         out().println(
                         problems.isEmpty()
@@ -146,17 +148,17 @@ final class CheckCommand extends ArbiterCommand {
 
     @Override
     int runWithoutMasters() throws CliException {
-        Path settings = agent;
+        Path settings = agentConfig;
         if (settings == null || group != null) {
             throw new CliException(ExitCode.USAGE, "--agent checks this host (not with GROUP)");
         }
-        Path program = agents().stream()
+        Path program = agentPaths().stream()
                 .filter(Files::isExecutable)
                 .findFirst()
                 .orElseThrow(
                         () -> new CliException(
                                 ExitCode.USAGE,
-                                "--agent: there is no " + AGENTS.get(0)
+                                "--agent: there is no " + AGENT_PATHS.get(0)
                                         + " (install ha-arbiter-agent here, or run 'ha-agent check --config FILE' where it is)"));
         try {
             int code = new ProcessBuilder(program.toString(), "check", "--config", settings.toString())
@@ -165,10 +167,10 @@ final class CheckCommand extends ArbiterCommand {
                     .waitFor();
             return switch (code) {
                 case ExitCode.OK, ExitCode.USAGE, ExitCode.WARNING, ExitCode.CRITICAL -> code;
-                default -> ExitCode.REFUSED;
+                default -> ExitCode.REJECTED;
             };
         } catch (IOException e) {
-            throw new CliException(ExitCode.REFUSED, program + " can't be started: " + e.getMessage());
+            throw new CliException(ExitCode.REJECTED, program + " can't be started: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(ExitCode.INCOMPLETE, "interrupted");

@@ -3,12 +3,12 @@ package org.haarbiter.cli;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.ReadinessView;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Severity;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.ReadinessView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +44,7 @@ record CheckReport(@Nullable Severity severity, List<Problem> problems, List<Gro
                             ProblemCode.CHECK_INCOMPLETE,
                             "The group could not be read, so its candidates are unknown: " + cause.getMessage() + ".",
                             "Run 'hactl check " + summary.name() + "' again.")
-                    .about(summary.name()));
+                    .withSubject(summary.name()));
             problems.sort(Problem.WORST_FIRST);
             return new GroupResult(summary.name(), worst(problems), List.of(), problems);
         }

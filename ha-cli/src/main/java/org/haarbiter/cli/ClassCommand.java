@@ -2,8 +2,8 @@ package org.haarbiter.cli;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.ClassChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.TrafficClassSpec;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
                     + " group show lists a group's."
         },
         subcommands = {ClassCommand.Set.class, ClassCommand.Remove.class})
-final class ClassCommand extends CommandOfCommands {
+final class ClassCommand extends ParentCommand {
 
     ClassCommand() {
         super("which one? hactl class set GROUP NAME, or hactl class remove GROUP NAME");
@@ -52,7 +52,7 @@ final class ClassCommand extends CommandOfCommands {
                 "Says where the name of a traffic class leads. A member to which one is pinned can still be promoted, unless its"
                         + " agent's settings say electable: false."
             })
-    static final class Set extends ActCommand {
+    static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
@@ -70,28 +70,28 @@ final class ClassCommand extends CommandOfCommands {
                             + " nobody else. replicas: it leads to healthy replicas to which no class is pinned. any: to those, and where"
                             + " there is none, to the primary."
                 })
-        private @Nullable String fallBack;
+        private @Nullable String fallback;
 
         @Override
         int run(AdminClient client) throws CliException {
             List<String> pins = rule.pins == null ? new ArrayList<>() : rule.pins;
-            if (rule.follow != null && fallBack != null) {
+            if (rule.follow != null && fallback != null) {
                 throw new CliException(
                         ExitCode.USAGE,
-                        "--fall-back: " + fallBack + " (only with --pin: what else could it fall back from?)");
+                        "--fall-back: " + fallback + " (only with --pin: what else could it fall back from?)");
             }
-            ClassChange change = new ClassChange(
+            TrafficClassSpec spec = new TrafficClassSpec(
                     name,
                     rule.follow == null ? "members" : rule.follow,
                     pins.stream().map(String::strip).toList(),
-                    fallBack == null ? "" : fallBack);
-            send(client, new Act.SetClass(group, change, user(), why()));
+                    fallback == null ? "" : fallback);
+            send(client, new AdminCommand.SetClass(group, spec, user(), reason()));
             return ExitCode.OK;
         }
     }
 
     @Command(name = "remove", description = "Ends a traffic class: its name goes from the DNS.")
-    static final class Remove extends ActCommand {
+    static final class Remove extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
@@ -100,8 +100,8 @@ final class ClassCommand extends CommandOfCommands {
 
         @Override
         int run(AdminClient client) throws CliException {
-            ClassChange change = new ClassChange(name, "", List.of(), "");
-            send(client, new Act.RemoveClass(group, change, user(), why()));
+            TrafficClassSpec spec = new TrafficClassSpec(name, "", List.of(), "");
+            send(client, new AdminCommand.RemoveClass(group, spec, user(), reason()));
             return ExitCode.OK;
         }
     }

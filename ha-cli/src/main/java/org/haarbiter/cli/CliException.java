@@ -7,13 +7,13 @@ final class CliException extends Exception {
     private final int exitCode;
     private final String json;
 
-    CliException(int exitCode, String sentence) {
-        this(exitCode, sentence, "");
+    CliException(int exitCode, String message) {
+        this(exitCode, message, "");
     }
 
     /** Creates the exception with the API's own answer, which {@code -o json} prints. */
-    CliException(int exitCode, String sentence, String json) {
-        super(sentence);
+    CliException(int exitCode, String message, String json) {
+        super(message);
         this.exitCode = exitCode;
         this.json = json;
     }

@@ -6,14 +6,14 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import org.haarbiter.admin.GroupView;
+import org.haarbiter.common.api.GroupView;
 import org.jspecify.annotations.Nullable;
 
 /** The clusters of one fleet, each a quorum of masters with groups of its own. Mostly there is only one. */
 final class Clusters {
-    private final SortedMap<String, MastersSetting> settings;
-    private final String chosen;
-    private final int limitMillis;
+    private final SortedMap<String, ClientConfig> configs;
+    private final String selected;
+    private final int timeoutMillis;
     private final PrintWriter err;
     private final Map<String, AdminClient> clients = new TreeMap<>();
 
@@ -23,41 +23,41 @@ final class Clusters {
      * @param body its leader's answer, or one master's while it has no leader; null if there is neither
      * @param failure why there is no leader's answer; null if there is one
      */
-    record Said(@Nullable String body, @Nullable CliException failure) {}
+    record QueryResult(@Nullable String body, @Nullable CliException failure) {}
 
     /** The name of the chosen cluster is empty if none was chosen. */
-    Clusters(SortedMap<String, MastersSetting> settings, String chosen, int limitMillis, PrintWriter err) {
-        this.settings = settings;
-        this.chosen = chosen;
-        this.limitMillis = limitMillis;
+    Clusters(SortedMap<String, ClientConfig> configs, String selected, int timeoutMillis, PrintWriter err) {
+        this.configs = configs;
+        this.selected = selected;
+        this.timeoutMillis = timeoutMillis;
         this.err = err;
     }
 
     /** The name of the cluster that {@code --cluster} has chosen; empty for none. */
-    String chosen() {
-        return chosen;
+    String selected() {
+        return selected;
     }
 
     /** True if there are several, and none is chosen. */
-    boolean several() {
-        return chosen.isEmpty() && settings.size() > 1;
+    boolean spansMultiple() {
+        return selected.isEmpty() && configs.size() > 1;
     }
 
     /** The client of a cluster whose name the option gave. */
-    AdminClient named(String option, String name) throws CliException {
-        MastersSetting setting = settings.get(name);
-        if (setting == null) {
+    AdminClient clientNamed(String option, String name) throws CliException {
+        ClientConfig config = configs.get(name);
+        if (config == null) {
             throw new CliException(
                     ExitCode.USAGE,
                     option + ": '" + name + "' (must be one of 'clusters' in hactl.yaml, "
-                            + (settings.containsKey(MastersSetting.UNNAMED)
+                            + (configs.containsKey(ClientConfig.UNNAMED)
                                     ? "which has none, or is overruled by --masters or HA_MASTERS"
-                                    : String.join(", ", settings.keySet()))
+                                    : String.join(", ", configs.keySet()))
                             + ")");
         }
         AdminClient client = clients.get(name);
         if (client == null) {
-            client = new AdminClient(setting, limitMillis);
+            client = new AdminClient(config, timeoutMillis);
             clients.put(name, client);
         }
         return client;
@@ -65,79 +65,80 @@ final class Clusters {
 
     /** The client of the chosen cluster, the only one, or the one that has the group. */
     AdminClient client(@Nullable String group) throws CliException {
-        if (!several()) {
-            return named("--cluster", chosen.isEmpty() ? settings.firstKey() : chosen);
+        if (!spansMultiple()) {
+            return clientNamed("--cluster", selected.isEmpty() ? configs.firstKey() : selected);
         }
         if (group == null) {
-            throw which("this command is for one cluster", List.copyOf(settings.keySet()));
+            throw ambiguousCluster("this command is for one cluster", List.copyOf(configs.keySet()));
         }
-        SortedMap<String, Said> all = askAll("/v1/groups/" + ArbiterCommand.segment(group));
-        SortedMap<String, GroupView> known = groups(all);
-        List<String> adopted = known.entrySet().stream()
-                .filter(each -> each.getValue().epoch() > 0)
+        SortedMap<String, QueryResult> results = queryAll("/v1/groups/" + ArbiterCommand.urlEncode(group));
+        SortedMap<String, GroupView> views = groups(results);
+        List<String> adopted = views.entrySet().stream()
+                .filter(entry -> entry.getValue().epoch() > 0)
                 .map(Map.Entry::getKey)
                 .toList();
-        for (Map.Entry<String, Said> each : all.entrySet()) {
-            CliException failure = each.getValue().failure();
-            if (each.getValue().body() == null && failure != null && failure.exitCode() != ExitCode.NOT_FOUND) {
-                String sentence =
-                        "cluster " + each.getKey() + " can't be asked for '" + group + "': " + failure.getMessage();
+        for (Map.Entry<String, QueryResult> entry : results.entrySet()) {
+            CliException failure = entry.getValue().failure();
+            if (entry.getValue().body() == null && failure != null && failure.exitCode() != ExitCode.NOT_FOUND) {
+                String message =
+                        "cluster " + entry.getKey() + " can't be asked for '" + group + "': " + failure.getMessage();
                 if (adopted.isEmpty()) {
-                    throw new CliException(failure.exitCode(), sentence);
+                    throw new CliException(failure.exitCode(), message);
                 }
-                err.println("hactl: " + sentence);
+                err.println("hactl: " + message);
             }
         }
-        List<String> having = adopted.isEmpty() ? List.copyOf(known.keySet()) : adopted;
-        if (having.isEmpty()) {
+        List<String> owners = adopted.isEmpty() ? List.copyOf(views.keySet()) : adopted;
+        if (owners.isEmpty()) {
             throw new CliException(
                     ExitCode.NOT_FOUND,
-                    "no group '" + group + "' in any of the clusters " + String.join(", ", settings.keySet()));
+                    "no group '" + group + "' in any of the clusters " + String.join(", ", configs.keySet()));
         }
-        if (having.size() > 1) {
-            throw which("several clusters know a group '" + group + "'", having);
+        if (owners.size() > 1) {
+            throw ambiguousCluster("several clusters know a group '" + group + "'", owners);
         }
-        return named("--cluster", having.get(0));
+        return clientNamed("--cluster", owners.get(0));
     }
 
-    private static CliException which(String why, List<String> names) {
-        return new CliException(ExitCode.USAGE, why + ": give --cluster with one of " + String.join(", ", names));
+    private static CliException ambiguousCluster(String reason, List<String> names) {
+        return new CliException(ExitCode.USAGE, reason + ": give --cluster with one of " + String.join(", ", names));
     }
 
     /** The views of a group in the answers that have one, by cluster. */
-    SortedMap<String, GroupView> groups(SortedMap<String, Said> all) throws CliException {
-        TreeMap<String, GroupView> known = new TreeMap<>();
-        for (Map.Entry<String, Said> each : all.entrySet()) {
-            String body = each.getValue().body();
+    SortedMap<String, GroupView> groups(SortedMap<String, QueryResult> results) throws CliException {
+        TreeMap<String, GroupView> views = new TreeMap<>();
+        for (Map.Entry<String, QueryResult> entry : results.entrySet()) {
+            String body = entry.getValue().body();
             if (body != null) {
-                known.put(each.getKey(), named("--cluster", each.getKey()).read(body, GroupView.class));
+                views.put(
+                        entry.getKey(), clientNamed("--cluster", entry.getKey()).read(body, GroupView.class));
             }
         }
-        return known;
+        return views;
     }
 
     /** Asks all clusters at once, so that one that is lost costs its time only once. */
-    SortedMap<String, Said> askAll(String path) throws CliException {
-        TreeMap<String, CompletableFuture<Said>> asked = new TreeMap<>();
-        for (String name : settings.keySet()) {
-            AdminClient client = named("--cluster", name);
-            asked.put(
+    SortedMap<String, QueryResult> queryAll(String path) throws CliException {
+        TreeMap<String, CompletableFuture<QueryResult>> futures = new TreeMap<>();
+        for (String name : configs.keySet()) {
+            AdminClient client = clientNamed("--cluster", name);
+            futures.put(
                     name,
-                    CompletableFuture.supplyAsync(() -> ask(client, path), task -> new Thread(task, name).start()));
+                    CompletableFuture.supplyAsync(() -> query(client, path), task -> new Thread(task, name).start()));
         }
-        TreeMap<String, Said> all = new TreeMap<>();
-        asked.forEach((name, answer) -> all.put(name, answer.join()));
-        return all;
+        TreeMap<String, QueryResult> results = new TreeMap<>();
+        futures.forEach((name, future) -> results.put(name, future.join()));
+        return results;
     }
 
-    private static Said ask(AdminClient client, String path) {
+    private static QueryResult query(AdminClient client, String path) {
         try {
-            return new Said(client.get(path), null);
+            return new QueryResult(client.get(path), null);
         } catch (CliException e) {
             try {
-                return new Said(e.exitCode() == ExitCode.NO_LEADER ? client.get(path + "?local=true") : null, e);
-            } catch (CliException again) {
-                return new Said(null, again.exitCode() == ExitCode.NOT_FOUND ? e : again);
+                return new QueryResult(e.exitCode() == ExitCode.NO_LEADER ? client.get(path + "?local=true") : null, e);
+            } catch (CliException localFailure) {
+                return new QueryResult(null, localFailure.exitCode() == ExitCode.NOT_FOUND ? e : localFailure);
             }
         }
     }

@@ -8,7 +8,7 @@ import picocli.CommandLine.Command;
 final class CompletionCommand extends HactlCommand {
     @Override
     public Integer call() {
-        out().print(AutoComplete.bash("hactl", new Hactl(hactl().surroundings()).commandLine()));
+        out().print(AutoComplete.bash("hactl", new Hactl(hactl().context()).commandLine()));
         return ExitCode.OK;
     }
 }

@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.AddressChange;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.StatusView;
+import org.haarbiter.common.api.AddressChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.StatusView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
             "Records the new addresses that members' agents report, so that replicas, DNS records and Sentinel clients use them.",
             "Shows the old and new addresses, asks, and confirms exactly those. Each group changes all of its addresses or none."
         })
-final class ConfirmAddressCommand extends ActCommand {
+final class ConfirmAddressCommand extends MutatingCommand {
     /** After this many groups, requests are paced to stay below the admin port's rate limit. */
     private static final int UNPACED_GROUPS = 500;
 
@@ -72,7 +72,7 @@ final class ConfirmAddressCommand extends ActCommand {
         }
         SortedMap<String, List<AddressChange>> changes =
                 select(client.read(client.get("/v1/status"), StatusView.class));
-        show(changes);
+        printChanges(changes);
         rejectDuplicates(changes);
         Report report = new Report(changes, new ArrayList<>(), new TreeMap<>());
         if (!dryRun && !changes.isEmpty()) {
@@ -81,15 +81,15 @@ final class ConfirmAddressCommand extends ActCommand {
             }
             sendAll(client, report);
         }
-        if (hactl().forMachines()) {
-            hactl().print(AdminClient.write(report));
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(report));
         } else if (changes.isEmpty()) {
             out().println("No member reports a new address.");
         } else if (!dryRun) {
             out().println("Confirmed the addresses of " + report.confirmed().size() + " of " + changes.size()
                     + " group(s).");
         }
-        return report.rejected().isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
+        return report.rejected().isEmpty() ? ExitCode.OK : ExitCode.REJECTED;
     }
 
     private SortedMap<String, List<AddressChange>> select(StatusView status) throws CliException {
@@ -110,7 +110,7 @@ final class ConfirmAddressCommand extends ActCommand {
                     ? summary.addressChanges().stream()
                             .filter(change -> site == null || site.equals(change.site()))
                             .toList()
-                    : named(summary);
+                    : selectNamedMembers(summary);
             if (!selected.isEmpty()) {
                 changes.put(summary.name(), selected);
             }
@@ -118,7 +118,7 @@ final class ConfirmAddressCommand extends ActCommand {
         return changes;
     }
 
-    private List<AddressChange> named(GroupSummary summary) throws CliException {
+    private List<AddressChange> selectNamedMembers(GroupSummary summary) throws CliException {
         List<AddressChange> selected = new ArrayList<>();
         for (String argument : members) {
             String[] parts = argument.split("=", 2);
@@ -126,13 +126,14 @@ final class ConfirmAddressCommand extends ActCommand {
                     .filter(each -> each.member().equals(parts[0]))
                     .findFirst()
                     .orElseThrow(() -> new CliException(
-                            ExitCode.REFUSED,
+                            ExitCode.REJECTED,
                             "no member '" + parts[0] + "' of group '" + summary.name() + "' reports a new address."
                                     + " If its agent is down or rejected, 'hactl check " + summary.name()
                                     + "' says why"));
             if (parts.length == 2 && !parts[1].equals(change.to())) {
                 throw new CliException(
-                        ExitCode.REFUSED, "the agent of " + parts[0] + " reports " + change.to() + ", not " + parts[1]);
+                        ExitCode.REJECTED,
+                        "the agent of " + parts[0] + " reports " + change.to() + ", not " + parts[1]);
             }
             if (selected.contains(change)) {
                 throw new CliException(ExitCode.USAGE, parts[0] + " is given twice (must be once)");
@@ -142,28 +143,29 @@ final class ConfirmAddressCommand extends ActCommand {
         return selected;
     }
 
-    private void show(SortedMap<String, List<AddressChange>> changes) {
+    private void printChanges(SortedMap<String, List<AddressChange>> changes) {
         List<List<String>> rows = new ArrayList<>();
-        changes.forEach((name, ofGroup) -> ofGroup.forEach(
+        changes.forEach((name, groupChanges) -> groupChanges.forEach(
                 change -> rows.add(List.of(name, change.member(), change.site(), change.from(), change.to()))));
-        boolean asks = !yes && !dryRun;
-        if (!rows.isEmpty() && (asks || !hactl().forMachines())) {
-            PrintWriter to = hactl().forMachines() ? hactl().surroundings().err() : out();
-            to.print(hactl().paint().table(List.of("GROUP", "MEMBER", "SITE", "OLD ADDRESS", "NEW ADDRESS"), rows));
-            to.flush();
+        boolean prompts = !yes && !dryRun;
+        if (!rows.isEmpty() && (prompts || !hactl().isMachineOutput())) {
+            PrintWriter writer = hactl().isMachineOutput() ? hactl().context().err() : out();
+            writer.print(
+                    hactl().printer().table(List.of("GROUP", "MEMBER", "SITE", "OLD ADDRESS", "NEW ADDRESS"), rows));
+            writer.flush();
         }
     }
 
     /** The masters would reject only the second of two groups, although the first may be the wrong one. */
     private static void rejectDuplicates(SortedMap<String, List<AddressChange>> changes) throws CliException {
         Map<String, String> owners = new HashMap<>();
-        for (Map.Entry<String, List<AddressChange>> each : changes.entrySet()) {
-            for (AddressChange change : each.getValue()) {
-                String member = each.getKey() + "/" + change.member();
+        for (Map.Entry<String, List<AddressChange>> entry : changes.entrySet()) {
+            for (AddressChange change : entry.getValue()) {
+                String member = entry.getKey() + "/" + change.member();
                 String other = owners.put(change.to(), member);
                 if (other != null) {
                     throw new CliException(
-                            ExitCode.REFUSED,
+                            ExitCode.REJECTED,
                             other + " and " + member + " both report " + change.to()
                                     + ", so nothing was confirmed. Correct 'address' in their agents' settings.");
                 }
@@ -174,19 +176,20 @@ final class ConfirmAddressCommand extends ActCommand {
     /** Sends one command for each group. A rejected group does not stop the others. */
     private void sendAll(AdminClient client, Report report) throws CliException {
         int sent = 0;
-        for (Map.Entry<String, List<AddressChange>> each : report.changes().entrySet()) {
-            String name = each.getKey();
-            String rest = report.confirmed().size() + " group(s) were confirmed; run the command again for the others";
+        for (Map.Entry<String, List<AddressChange>> entry : report.changes().entrySet()) {
+            String name = entry.getKey();
+            String progressMessage =
+                    report.confirmed().size() + " group(s) were confirmed; run the command again for the others";
             if (++sent > UNPACED_GROUPS) {
-                pause(PACE_MILLIS, rest);
+                sleep(PACE_MILLIS, progressMessage);
             }
             CommandResult result;
             try {
-                result = judge(client, new Act.ConfirmAddresses(name, each.getValue(), user(), why()))
+                result = submit(client, new AdminCommand.ConfirmAddresses(name, entry.getValue(), user(), reason()))
                         .result();
             } catch (CliException e) {
                 if (!report.confirmed().isEmpty()) {
-                    hactl().surroundings().err().println("hactl: " + rest);
+                    hactl().context().err().println("hactl: " + progressMessage);
                 }
                 throw e;
             }
@@ -194,7 +197,7 @@ final class ConfirmAddressCommand extends ActCommand {
                 report.confirmed().add(name);
             } else {
                 report.rejected().put(name, result.sentence());
-                hactl().surroundings().err().println("hactl: group '" + name + "' is unchanged: " + result.sentence());
+                hactl().context().err().println("hactl: group '" + name + "' is unchanged: " + result.sentence());
             }
         }
     }

@@ -1,20 +1,20 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 @Command(name = "demote", description = "Lets another member take over from the primary; the arbiter chooses the best.")
-final class DemoteCommand extends SwitchCommand {
+final class DemoteCommand extends GroupSwitchCommand {
     @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
     private String member = "";
 
     @Override
     int run(AdminClient client) throws CliException {
-        return perform(
+        return runSwitch(
                 client,
                 member,
-                new Act.Demote(group(), member, user(), why()),
+                new AdminCommand.Demote(group(), member, user(), reason()),
                 (before, primary) -> !primary.equals(member));
     }
 }

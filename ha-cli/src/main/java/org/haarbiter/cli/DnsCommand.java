@@ -3,11 +3,11 @@ package org.haarbiter.cli;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.DnsView;
-import org.haarbiter.admin.NamesView;
-import org.haarbiter.admin.RecordsChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.DnsRecordSpec;
+import org.haarbiter.common.api.DnsView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -37,24 +37,24 @@ final class DnsCommand extends ArbiterCommand {
     }
 
     private void print(DnsView view) {
-        Paint paint = hactl().paint();
+        TablePrinter printer = hactl().printer();
         if (view.zone().isEmpty()) {
             out().println("These masters keep no DNS (section 'dns' of their settings).");
             return;
         }
-        out().println(paint.bold("Zone " + view.zone()) + ", kept by " + view.kept());
-        printServers(view, paint);
+        out().println(printer.bold("Zone " + view.zone()) + ", kept by " + view.kept());
+        printServers(view, printer);
         out().println();
         List<List<String>> rows = new ArrayList<>();
-        for (DnsView.GroupNames of : view.groups()) {
-            for (NamesView.Name name : of.names().wanted()) {
+        for (DnsView.GroupNames groupRecords : view.groups()) {
+            for (DnsNamesView.Name name : groupRecords.names().wanted()) {
                 rows.add(List.of(
                         name.name(),
                         name.addresses().isEmpty() ? "-" : String.join(", ", name.addresses()),
                         name.ttlSeconds() + " s",
-                        of.group(),
-                        Long.toString(of.names().epoch()),
-                        of.names().state() + (name.rule().isEmpty() ? "" : ", " + name.rule())));
+                        groupRecords.group(),
+                        Long.toString(groupRecords.names().epoch()),
+                        groupRecords.names().state() + (name.rule().isEmpty() ? "" : ", " + name.rule())));
             }
         }
         for (DnsView.Records records : view.records()) {
@@ -66,33 +66,33 @@ final class DnsCommand extends ArbiterCommand {
                     "-",
                     "by hand" + (records.region().isEmpty() ? "" : ", region " + records.region())));
         }
-        out().print(paint.table(List.of("NAME", "HOLDS", "TTL", "GROUP", "EPOCH", "STATE"), rows));
+        out().print(printer.table(List.of("NAME", "HOLDS", "TTL", "GROUP", "EPOCH", "STATE"), rows));
     }
 
-    private void printServers(DnsView view, Paint paint) {
-        TreeMap<String, List<String>> wrong = new TreeMap<>();
+    private void printServers(DnsView view, TablePrinter printer) {
+        TreeMap<String, List<String>> errorsByServer = new TreeMap<>();
         for (DnsView.GroupNames group : view.groups()) {
-            for (NamesView.Server server : group.names().servers()) {
-                List<String> sentences = wrong.computeIfAbsent(server.server(), s -> new ArrayList<>());
+            for (DnsNamesView.Server server : group.names().servers()) {
+                List<String> messages = errorsByServer.computeIfAbsent(server.server(), s -> new ArrayList<>());
                 if (!server.state().equals("matches")) {
-                    sentences.add(group.group() + ": " + server.state() + ": " + server.detail());
+                    messages.add(group.group() + ": " + server.state() + ": " + server.detail());
                 }
             }
         }
-        wrong.forEach((server, sentences) -> {
+        errorsByServer.forEach((server, messages) -> {
             out().println("  " + server + "  "
-                    + (sentences.isEmpty()
+                    + (messages.isEmpty()
                             ? "shows everything as it should be"
-                            : paint.problem("is wrong for " + sentences.size() + " of "
+                            : printer.problem("is wrong for " + messages.size() + " of "
                                     + view.groups().size() + " groups")));
-            sentences.forEach(sentence -> out().println("    ! " + sentence));
+            messages.forEach(message -> out().println("    ! " + message));
         });
     }
 
     private static String path(@Nullable String group, boolean readNow) {
         List<String> query = new ArrayList<>();
         if (group != null) {
-            query.add("group=" + ArbiterCommand.segment(group));
+            query.add("group=" + ArbiterCommand.urlEncode(group));
         }
         if (readNow) {
             query.add("read=now");
@@ -104,11 +104,11 @@ final class DnsCommand extends ArbiterCommand {
     private static List<String> differences(DnsView view) {
         List<String> lines = new ArrayList<>();
         for (DnsView.GroupNames group : view.groups()) {
-            for (NamesView.Server server : group.names().servers()) {
+            for (DnsNamesView.Server server : group.names().servers()) {
                 if (server.state().equals("unreachable")) {
                     lines.add(group.group() + "  " + server.server() + "  unreachable: " + server.detail());
                 }
-                for (NamesView.Difference difference : server.differences()) {
+                for (DnsNamesView.Difference difference : server.differences()) {
                     lines.add(group.group() + "  " + server.server() + "  " + difference.name() + "  wanted: "
                             + difference.wanted() + "  served: " + difference.served());
                 }
@@ -134,14 +134,14 @@ final class DnsCommand extends ArbiterCommand {
         int run(AdminClient client) throws CliException {
             String body = client.get(path(group, true));
             List<String> lines = differences(client.read(body, DnsView.class));
-            if (hactl().forMachines()) {
+            if (hactl().isMachineOutput()) {
                 hactl().print(body);
             } else if (lines.isEmpty()) {
                 out().println("no difference");
             } else {
                 lines.forEach(out()::println);
             }
-            return lines.isEmpty() ? ExitCode.OK : ExitCode.REFUSED;
+            return lines.isEmpty() ? ExitCode.OK : ExitCode.REJECTED;
         }
     }
 
@@ -151,7 +151,7 @@ final class DnsCommand extends ArbiterCommand {
                 "Sends the names of all groups to the DNS again, whatever it showed last, and waits until every server serves them."
                         + " If the zone holds newer epochs than the log, as after a restore of the masters, it first raises the log's epochs."
             })
-    static final class Repair extends ActCommand {
+    static final class Repair extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)
         private @Nullable String group;
 
@@ -163,26 +163,26 @@ final class DnsCommand extends ArbiterCommand {
             if (waitSeconds < 1 || waitSeconds > 3_600) {
                 throw new CliException(ExitCode.USAGE, "--wait: " + waitSeconds + " (must be 1 to 3600 seconds)");
             }
-            CommandResult sent = send(client, new Act.RepairDns(group, user(), why()));
-            long end = System.nanoTime() + waitSeconds * 1_000_000_000L;
-            List<String> left = left(client);
-            while (!left.isEmpty()) {
-                if (System.nanoTime() - end > 0) {
+            CommandResult result = send(client, new AdminCommand.RepairDns(group, user(), reason()));
+            long deadline = System.nanoTime() + waitSeconds * 1_000_000_000L;
+            List<String> remaining = fetchDifferences(client);
+            while (!remaining.isEmpty()) {
+                if (System.nanoTime() - deadline > 0) {
                     throw new CliException(
                             ExitCode.INCOMPLETE,
                             "sent, and not served everywhere within " + waitSeconds + " s:\n"
-                                    + String.join("\n", left));
+                                    + String.join("\n", remaining));
                 }
-                pause(POLL_MILLIS, sent.sentence());
-                left = left(client);
+                sleep(POLL_MILLIS, result.sentence());
+                remaining = fetchDifferences(client);
             }
-            if (!hactl().forMachines()) {
+            if (!hactl().isMachineOutput()) {
                 out().println("served by every server");
             }
             return ExitCode.OK;
         }
 
-        private List<String> left(AdminClient client) throws CliException {
+        private List<String> fetchDifferences(AdminClient client) throws CliException {
             DnsView view = client.read(client.get(path(group, true)), DnsView.class);
             return differences(view);
         }
@@ -194,7 +194,7 @@ final class DnsCommand extends ArbiterCommand {
                 "Puts records into the zone that the masters serve themselves, instead of those that the name has of this type. Records of"
                         + " groups and of traffic classes come by themselves."
             })
-    static final class Set extends ActCommand {
+    static final class Set extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
         private String name = "";
 
@@ -220,14 +220,14 @@ final class DnsCommand extends ArbiterCommand {
 
         @Override
         int run(AdminClient client) throws CliException {
-            RecordsChange change = new RecordsChange(name, type, region, ttlSeconds, values);
-            send(client, new Act.SetRecords(change, user(), why()));
+            DnsRecordSpec spec = new DnsRecordSpec(name, type, region, ttlSeconds, values);
+            send(client, new AdminCommand.SetRecords(spec, user(), reason()));
             return ExitCode.OK;
         }
     }
 
     @Command(name = "remove", description = "Takes records out of the zone that were set by hand.")
-    static final class Remove extends ActCommand {
+    static final class Remove extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
         private String name = "";
 
@@ -239,8 +239,8 @@ final class DnsCommand extends ArbiterCommand {
 
         @Override
         int run(AdminClient client) throws CliException {
-            RecordsChange change = new RecordsChange(name, type, region, 0, List.of());
-            send(client, new Act.RemoveRecords(change, user(), why()));
+            DnsRecordSpec spec = new DnsRecordSpec(name, type, region, 0, List.of());
+            send(client, new AdminCommand.RemoveRecords(spec, user(), reason()));
             return ExitCode.OK;
         }
     }

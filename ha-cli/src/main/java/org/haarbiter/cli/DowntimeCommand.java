@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -13,7 +13,7 @@ import picocli.CommandLine.Parameters;
             "Says that somebody works on a replica: until then it isn't promoted, the read names don't lead to it, and what is wrong with"
                     + " it is shown as expected and raises no alert. Given again it changes reason and end."
         })
-final class DowntimeCommand extends ActCommand {
+final class DowntimeCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
@@ -21,15 +21,15 @@ final class DowntimeCommand extends ActCommand {
     private String member = "";
 
     @ArgGroup(multiplicity = "1")
-    private @Nullable Duration duration;
+    private @Nullable DurationOptions duration;
 
     /** The length of the downtime, or the order to end it. */
-    static final class Duration {
+    static final class DurationOptions {
         @Option(
                 names = "--for",
                 paramLabel = "DURATION",
                 description = "It ends by itself after so long: 90s, 15m, 12h, 7d.")
-        private @Nullable String given;
+        private @Nullable String value;
 
         @Option(names = "--end", description = "The work is done.")
         private boolean end;
@@ -37,16 +37,16 @@ final class DowntimeCommand extends ActCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String given = duration == null ? null : duration.given;
-        if (given == null || duration == null || duration.end) {
-            send(client, new Act.EndDowntime(group, member, user(), why()));
+        String durationText = duration == null ? null : duration.value;
+        if (durationText == null || duration == null || duration.end) {
+            send(client, new AdminCommand.EndDowntime(group, member, user(), reason()));
             return ExitCode.OK;
         }
-        long forMillis = Durations.millis("--for", given);
-        if (forMillis == 0) {
-            throw new CliException(ExitCode.USAGE, "--for: '" + given + "' (must be longer than nothing)");
+        long durationMillis = DurationParser.parseMillis("--for", durationText);
+        if (durationMillis == 0) {
+            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be longer than nothing)");
         }
-        send(client, new Act.StartDowntime(group, member, forMillis, user(), why()));
+        send(client, new AdminCommand.StartDowntime(group, member, durationMillis, user(), reason()));
         return ExitCode.OK;
     }
 }

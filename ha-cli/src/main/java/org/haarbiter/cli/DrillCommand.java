@@ -1,8 +1,8 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.MemberView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -12,8 +12,8 @@ import picocli.CommandLine.Option;
             "Proves that a group can switch, where its setting 'drills' allows it and nothing is the matter with it: switches it over,"
                     + " or kills its primary's server, and waits until the group is whole again. Exit code 0: passed."
         })
-final class DrillCommand extends SwitchCommand {
-    private static final long LOOK_MILLIS = 200;
+final class DrillCommand extends GroupSwitchCommand {
+    private static final long POLL_MILLIS = 200;
 
     @Option(
             names = "--kill",
@@ -34,47 +34,50 @@ final class DrillCommand extends SwitchCommand {
         if (kill && !yes) {
             confirm("The server of the primary of " + group() + " is killed.", group());
         }
-        long began = System.nanoTime();
-        Act act = kill ? new Act.DrillKill(group(), 0, user(), why()) : new Act.Drill(group(), user(), why());
-        int code = perform(client, "", act, (before, primary) -> !primary.equals(before));
-        if (!waits()) {
+        long startNanos = System.nanoTime();
+        AdminCommand command = kill
+                ? new AdminCommand.DrillKill(group(), 0, user(), reason())
+                : new AdminCommand.Drill(group(), user(), reason());
+        int code = runSwitch(client, "", command, (before, primary) -> !primary.equals(before));
+        if (!shouldWait()) {
             return code;
         }
-        awaitWhole(client, began);
-        if (!hactl().forMachines()) {
+        awaitRecovered(client, startNanos);
+        if (!hactl().isMachineOutput()) {
             out().println("drill passed: the group was whole again after "
-                    + Paint.duration((System.nanoTime() - began) / 1_000_000));
+                    + TablePrinter.duration((System.nanoTime() - startNanos) / 1_000_000));
         }
         return code;
     }
 
-    private void awaitWhole(AdminClient client, long began) throws CliException {
+    private void awaitRecovered(AdminClient client, long startNanos) throws CliException {
         while (true) {
-            GroupView now = groupNow(client, group());
-            if (now.phase().equals("steady")
-                    && now.members().stream()
+            GroupView view = fetchGroup(client, group());
+            if (view.phase().equals("steady")
+                    && view.members().stream()
                             .allMatch(member -> member.healthy()
-                                    && (member.name().equals(now.primary())
+                                    && (member.name().equals(view.primary())
                                             || member.role().equals("replica")))) {
                 return;
             }
-            if (System.nanoTime() - began >= waitLimitSeconds() * 1_000_000_000L) {
+            if (System.nanoTime() - startNanos >= waitTimeoutSeconds() * 1_000_000_000L) {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
-                        "drill failed: " + now.primary() + " took over, but the group isn't whole again after "
-                                + waitLimitSeconds() + " s: " + missing(now) + " (hactl why " + group() + ")");
+                        "drill failed: " + view.primary() + " took over, but the group isn't whole again after "
+                                + waitTimeoutSeconds() + " s: " + describeUnrecovered(view) + " (hactl why " + group()
+                                + ")");
             }
-            pause(LOOK_MILLIS, "the drill goes on (hactl group show " + group() + ")");
+            sleep(POLL_MILLIS, "the drill goes on (hactl group show " + group() + ")");
         }
     }
 
-    private static String missing(GroupView now) {
-        return now.members().stream()
+    private static String describeUnrecovered(GroupView view) {
+        return view.members().stream()
                 .filter(member -> !member.healthy() || !member.role().equals("replica"))
-                .filter(member -> !member.name().equals(now.primary()))
+                .filter(member -> !member.name().equals(view.primary()))
                 .map(MemberView::name)
                 .findFirst()
                 .map(name -> name + " doesn't follow yet")
-                .orElse(now.phase());
+                .orElse(view.phase());
     }
 }

@@ -5,11 +5,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.EndpointGroupView;
-import org.haarbiter.admin.EndpointsChange;
-import org.haarbiter.admin.EndpointsView;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.EndpointGroupSpec;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -29,10 +29,10 @@ import picocli.CommandLine.Parameters;
             EndpointCommand.Remove.class,
             EndpointCommand.Drain.class,
             EndpointCommand.Undrain.class,
-            EndpointCommand.Hold.class,
-            EndpointCommand.Release.class
+            EndpointCommand.SetOverride.class,
+            EndpointCommand.ClearOverride.class
         })
-final class EndpointCommand extends CommandOfCommands {
+final class EndpointCommand extends ParentCommand {
 
     private static final String NAME = "The group of endpoints, and its name in the DNS, relative to the zone.";
     private static final String ENDPOINT = "The endpoint's name in its group.";
@@ -49,7 +49,7 @@ final class EndpointCommand extends CommandOfCommands {
         }
 
         private void print(EndpointsView view) {
-            Paint paint = hactl().paint();
+            TablePrinter printer = hactl().printer();
             List<List<String>> rows = new ArrayList<>();
             for (EndpointGroupView group : view.groups()) {
                 long healthy = group.endpoints().stream()
@@ -63,7 +63,7 @@ final class EndpointCommand extends CommandOfCommands {
                                 .map(EndpointGroupView.EndpointView::name)
                                 .collect(Collectors.joining(", ")),
                         group.settings().mode(),
-                        words(group.settings().check()),
+                        describe(group.settings().check()),
                         group.problems().isEmpty()
                                 ? "-"
                                 : Integer.toString(group.problems().size())));
@@ -72,7 +72,7 @@ final class EndpointCommand extends CommandOfCommands {
                 out().println(
                                 "There are no groups of endpoints (hactl endpoint set NAME --file FILE --reason ... makes one).");
             } else {
-                out().print(paint.table(List.of("NAME", "HEALTHY", "SERVED", "MODE", "CHECK", "PROBLEMS"), rows));
+                out().print(printer.table(List.of("NAME", "HEALTHY", "SERVED", "MODE", "CHECK", "PROBLEMS"), rows));
             }
         }
     }
@@ -87,15 +87,16 @@ final class EndpointCommand extends CommandOfCommands {
 
         @Override
         int run(AdminClient client) throws CliException {
-            return show(client, "/v1/endpoints/" + ArbiterCommand.segment(name), EndpointGroupView.class, this::print);
+            return show(
+                    client, "/v1/endpoints/" + ArbiterCommand.urlEncode(name), EndpointGroupView.class, this::print);
         }
 
         private void print(EndpointGroupView view) {
-            Paint paint = hactl().paint();
-            EndpointsChange settings = view.settings();
-            out().println(paint.bold("Endpoints " + view.name()) + ", mode " + settings.mode() + ", min-healthy "
+            TablePrinter printer = hactl().printer();
+            EndpointGroupSpec settings = view.settings();
+            out().println(printer.bold("Endpoints " + view.name()) + ", mode " + settings.mode() + ", min-healthy "
                     + settings.minHealthy() + ", TTL " + settings.ttlSeconds() + " s");
-            out().println("Check: " + words(settings.check()) + ", every "
+            out().println("Check: " + describe(settings.check()) + ", every "
                     + settings.check().intervalMillis() + " ms for "
                     + settings.check().timeoutMillis() + " ms at the most, rise "
                     + settings.check().rise() + ", fall " + settings.check().fall());
@@ -107,14 +108,14 @@ final class EndpointCommand extends CommandOfCommands {
                         endpoint.name(),
                         endpoint.address(),
                         endpoint.site().isEmpty() ? "-" : endpoint.site(),
-                        paint.state(endpoint.health()),
-                        Paint.duration(Math.max(0, System.currentTimeMillis() - endpoint.sinceMillis())),
+                        printer.state(endpoint.health()),
+                        TablePrinter.duration(Math.max(0, System.currentTimeMillis() - endpoint.sinceMillis())),
                         endpoint.served() ? "in" : "out",
                         endpoint.byHand().isEmpty() ? "-" : endpoint.byHand(),
                         percent(endpoint.sharePerMille()),
-                        findings(endpoint)));
+                        describeChecks(endpoint)));
             }
-            out().print(paint.table(
+            out().print(printer.table(
                     List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "FOR", "DNS", "BY HAND", "SHARE", "CHECKERS"),
                     rows));
             for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
@@ -122,9 +123,10 @@ final class EndpointCommand extends CommandOfCommands {
                     out().println(endpoint.name() + " is " + endpoint.byHand() + " by " + endpoint.by() + ": "
                             + endpoint.reason());
                 }
-                for (EndpointGroupView.Finding finding : endpoint.findings()) {
-                    if (finding.says().equals("unhealthy")) {
-                        out().println(endpoint.name() + ", as " + finding.master() + " finds it: " + finding.detail());
+                for (EndpointGroupView.CheckResult checkResult : endpoint.findings()) {
+                    if (checkResult.says().equals("unhealthy")) {
+                        out().println(endpoint.name() + ", as " + checkResult.master() + " finds it: "
+                                + checkResult.detail());
                     }
                 }
             }
@@ -137,15 +139,15 @@ final class EndpointCommand extends CommandOfCommands {
                                 shares.entrySet().stream()
                                         .map(share -> share.getKey() + " " + percent(share.getValue()))
                                         .collect(Collectors.joining(", ")))));
-                out().print(paint.table(List.of("CLIENTS OF", "ARE SENT TO"), regions));
+                out().print(printer.table(List.of("CLIENTS OF", "ARE SENT TO"), regions));
             }
         }
 
-        private static String findings(EndpointGroupView.EndpointView endpoint) {
+        private static String describeChecks(EndpointGroupView.EndpointView endpoint) {
             return endpoint.findings().isEmpty()
                     ? "-"
                     : endpoint.findings().stream()
-                            .map(finding -> finding.master() + " " + finding.says())
+                            .map(checkResult -> checkResult.master() + " " + checkResult.says())
                             .collect(Collectors.joining(", "));
         }
 
@@ -154,7 +156,7 @@ final class EndpointCommand extends CommandOfCommands {
         }
     }
 
-    private static String words(EndpointsChange.Check check) {
+    private static String describe(EndpointGroupSpec.Check check) {
         String kind = check.kind().toUpperCase(Locale.ROOT) + " port " + check.port();
         if (check.path().isEmpty()) {
             return kind + (check.host().isEmpty() ? "" : " as " + check.host());
@@ -170,7 +172,7 @@ final class EndpointCommand extends CommandOfCommands {
                 "Says what endpoints a name leads to, and how they are checked, as a file has it (docs/endpoints.md). A group that is there"
                         + " becomes as the file says; what is known of endpoints that stay is kept."
             })
-    static final class Set extends ActCommand {
+    static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
 
@@ -179,35 +181,35 @@ final class EndpointCommand extends CommandOfCommands {
 
         @Override
         int run(AdminClient client) throws CliException {
-            Path given = file;
-            if (given == null) {
+            Path path = file;
+            if (path == null) {
                 throw new CliException(ExitCode.USAGE, "--file: missing (must be the group's file)");
             }
-            EndpointsChange change;
+            EndpointGroupSpec spec;
             try {
-                change = EndpointFile.read(given);
+                spec = EndpointFile.read(path);
             } catch (SettingsException e) {
                 throw new CliException(ExitCode.USAGE, String.valueOf(e.getMessage()));
             }
-            send(client, new Act.SetEndpoints(name, change, user(), why()));
+            send(client, new AdminCommand.SetEndpoints(name, spec, user(), reason()));
             return ExitCode.OK;
         }
     }
 
     @Command(name = "remove", description = "Forgets a group of endpoints: its name goes from the DNS.")
-    static final class Remove extends ActCommand {
+    static final class Remove extends MutatingCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
 
         @Override
         int run(AdminClient client) throws CliException {
-            send(client, new Act.RemoveEndpoints(name, user(), why()));
+            send(client, new AdminCommand.RemoveEndpoints(name, user(), reason()));
             return ExitCode.OK;
         }
     }
 
     /** An order about one endpoint. */
-    abstract static class Order extends ActCommand {
+    abstract static class SingleEndpointCommand extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
         private String name = "";
 
@@ -215,16 +217,16 @@ final class EndpointCommand extends CommandOfCommands {
         private String endpoint = "";
 
         /** Builds an act about an endpoint from its parts. */
-        interface Kind {
-            Act of(String group, String member, String by, String reason);
+        interface CommandFactory {
+            AdminCommand create(String group, String member, String actor, String reason);
         }
 
         /** The kind of act that is sent to the masters. */
-        abstract Kind kind();
+        abstract CommandFactory commandFactory();
 
         @Override
         int run(AdminClient client) throws CliException {
-            send(client, kind().of(name, endpoint, user(), why()));
+            send(client, commandFactory().create(name, endpoint, user(), reason()));
             return ExitCode.OK;
         }
     }
@@ -233,18 +235,18 @@ final class EndpointCommand extends CommandOfCommands {
             name = "drain",
             description =
                     "Takes an endpoint out of the DNS, however healthy it is, until it is undrained. Refused where no other one is healthy.")
-    static final class Drain extends Order {
+    static final class Drain extends SingleEndpointCommand {
         @Override
-        Kind kind() {
-            return Act.DrainEndpoint::new;
+        CommandFactory commandFactory() {
+            return AdminCommand.DrainEndpoint::new;
         }
     }
 
     @Command(name = "undrain", description = "Ends a drain: the endpoint is in again once it is healthy.")
-    static final class Undrain extends Order {
+    static final class Undrain extends SingleEndpointCommand {
         @Override
-        Kind kind() {
-            return Act.UndrainEndpoint::new;
+        CommandFactory commandFactory() {
+            return AdminCommand.UndrainEndpoint::new;
         }
     }
 
@@ -252,9 +254,9 @@ final class EndpointCommand extends CommandOfCommands {
             name = "hold",
             description =
                     "Keeps an endpoint in the DNS or out of it, as it is now, whatever the checks find, until it is released.")
-    static final class Hold extends Order {
+    static final class SetOverride extends SingleEndpointCommand {
         /** The options that hold an endpoint in or out of the DNS. Without either, the endpoint is held as it is now. */
-        static final class Where {
+        static final class OverrideOptions {
             @Option(names = "--in", description = "In, even if it is out now.")
             private boolean in;
 
@@ -263,23 +265,23 @@ final class EndpointCommand extends CommandOfCommands {
         }
 
         @ArgGroup
-        private @Nullable Where where;
+        private @Nullable OverrideOptions overrideOptions;
 
         @Override
-        Kind kind() {
-            Where given = where;
-            if (given == null) {
-                return Act.HoldEndpoint::new;
+        CommandFactory commandFactory() {
+            OverrideOptions options = overrideOptions;
+            if (options == null) {
+                return AdminCommand.HoldEndpoint::new;
             }
-            return given.in && !given.out ? Act.HoldEndpointIn::new : Act.HoldEndpointOut::new;
+            return options.in && !options.out ? AdminCommand.HoldEndpointIn::new : AdminCommand.HoldEndpointOut::new;
         }
     }
 
     @Command(name = "release", description = "Ends a hold: the checks decide again.")
-    static final class Release extends Order {
+    static final class ClearOverride extends SingleEndpointCommand {
         @Override
-        Kind kind() {
-            return Act.ReleaseEndpoint::new;
+        CommandFactory commandFactory() {
+            return AdminCommand.ReleaseEndpoint::new;
         }
     }
 }

@@ -1,7 +1,7 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.SiteView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.SiteView;
 import picocli.CommandLine.Command;
 
 @Command(
@@ -13,17 +13,17 @@ import picocli.CommandLine.Command;
         })
 final class EvacuateCommand extends RelocationCommand {
     @Override
-    Kind kind() {
-        return Act.Evacuate::new;
+    CommandFactory commandFactory() {
+        return AdminCommand.Evacuate::new;
     }
 
     @Override
-    String after() {
+    String targetState() {
         return "left";
     }
 
     @Override
-    String question(SiteView view, long movable) {
+    String confirmationPrompt(SiteView view, long movable) {
         return movable + " group(s) leave site " + site() + ".";
     }
 }

@@ -5,7 +5,7 @@ final class ExitCode {
     /** Done. */
     static final int OK = 0;
     /** The arbiter refused, or the switch ended in another way than was asked for. */
-    static final int REFUSED = 1;
+    static final int REJECTED = 1;
     /** The command line or the settings are wrong. */
     static final int USAGE = 2;
     /** No master, or no Sentinel that is to be read, could be reached. */

@@ -8,7 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.IntStream;
 import org.haarbiter.cli.TroubleshootingGuide.Entry;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -39,7 +39,7 @@ final class ExplainCommand extends HactlCommand {
 
     @Override
     public Integer call() throws CliException {
-        if (hactl().html()) {
+        if (hactl().isHtml()) {
             throw htmlNotSupported();
         }
         List<Entry> entries = TroubleshootingGuide.entries();
@@ -52,53 +52,53 @@ final class ExplainCommand extends HactlCommand {
     }
 
     private void list(List<Entry> entries) throws CliException {
-        if (hactl().forMachines()) {
-            hactl().print(AdminClient.write(Map.of("codes", entries)));
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(Map.of("codes", entries)));
             return;
         }
         String section = "";
         for (Entry entry : entries) {
             if (!entry.section().equals(section)) {
                 section = entry.section();
-                out().println(hactl().paint().bold(section));
+                out().println(hactl().printer().bold(section));
             }
             out().println("  " + entry.code());
         }
     }
 
     private void explain(Entry entry) throws CliException {
-        if (hactl().forMachines()) {
-            hactl().print(AdminClient.write(entry));
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(entry));
             return;
         }
-        out().println(hactl().paint().bold(entry.code()));
+        out().println(hactl().printer().bold(entry.code()));
         out().println();
         TroubleshootingGuide.plainText(entry.text()).forEach(out()::println);
     }
 
-    private static Entry find(List<Entry> entries, String typed) throws CliException {
-        String wanted = typed.toUpperCase(Locale.ROOT).replace('-', '_');
+    private static Entry find(List<Entry> entries, String input) throws CliException {
+        String normalized = input.toUpperCase(Locale.ROOT).replace('-', '_');
         for (Entry entry : entries) {
-            if (entry.code().equals(wanted)) {
+            if (entry.code().equals(normalized)) {
                 return entry;
             }
         }
         List<String> similar = entries.stream()
                 .map(Entry::code)
-                .filter(name -> similarity(wanted, name) >= MIN_SIMILARITY)
-                .sorted(Comparator.comparingDouble(name -> -similarity(wanted, name)))
+                .filter(name -> similarity(normalized, name) >= MIN_SIMILARITY)
+                .sorted(Comparator.comparingDouble(name -> -similarity(normalized, name)))
                 .limit(MAX_SUGGESTIONS)
                 .toList();
         throw new CliException(
                 ExitCode.NOT_FOUND,
-                "Unknown problem code '" + typed + "'. "
+                "Unknown problem code '" + input + "'. "
                         + (similar.isEmpty() ? "" : "Similar codes: " + String.join(", ", similar) + ". ")
                         + "Run 'hactl explain' to list all codes.");
     }
 
-    private static double similarity(String typed, String name) {
-        return IntStream.rangeClosed(3, typed.length())
-                .map(end -> name.contains(typed.substring(end - 3, end)) ? 1 : 0)
+    private static double similarity(String input, String name) {
+        return IntStream.rangeClosed(3, input.length())
+                .map(end -> name.contains(input.substring(end - 3, end)) ? 1 : 0)
                 .average()
                 .orElse(0);
     }

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -24,7 +24,7 @@ final class FailoverCommand extends SwitchToCommand {
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
-        String to = to();
+        String candidate = candidate();
         if (!yes) {
             confirm(
                     acceptDataLoss
@@ -34,10 +34,10 @@ final class FailoverCommand extends SwitchToCommand {
                                     + " switchover " + group() + " --reason ... does it more gently).",
                     group());
         }
-        return perform(
+        return runSwitch(
                 client,
-                to,
-                new Act.Failover(group(), to, acceptDataLoss, 0, user(), why()),
-                (before, primary) -> to.isEmpty() ? !primary.equals(before) : primary.equals(to));
+                candidate,
+                new AdminCommand.Failover(group(), candidate, acceptDataLoss, 0, user(), reason()),
+                (before, primary) -> candidate.isEmpty() ? !primary.equals(before) : primary.equals(candidate));
     }
 }

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -10,7 +10,7 @@ import picocli.CommandLine.Parameters;
             "Takes a replica out of service: it refuses writes, receives nothing, and is neither a candidate nor in the read names, also"
                     + " after a restart, until hactl unfence. A primary is refused: let another member take over first."
         })
-final class FenceCommand extends ActCommand {
+final class FenceCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
@@ -19,7 +19,7 @@ final class FenceCommand extends ActCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        send(client, new Act.Fence(group, member, 0, user(), why()));
+        send(client, new AdminCommand.Fence(group, member, 0, user(), reason()));
         return ExitCode.OK;
     }
 }

@@ -7,10 +7,10 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 
 /** The status of several clusters, printed as one fleet. */
 final class FleetStatus {
@@ -21,12 +21,12 @@ final class FleetStatus {
 
     private FleetStatus(Hactl hactl, Clusters clusters) throws CliException {
         this.hactl = hactl;
-        for (Map.Entry<String, Clusters.Said> each :
-                clusters.askAll("/v1/status").entrySet()) {
-            String name = each.getKey();
-            AdminClient client = clusters.named("--cluster", name);
-            String body = each.getValue().body();
-            CliException failure = each.getValue().failure();
+        for (Map.Entry<String, Clusters.QueryResult> entry :
+                clusters.queryAll("/v1/status").entrySet()) {
+            String name = entry.getKey();
+            AdminClient client = clusters.clientNamed("--cluster", name);
+            String body = entry.getValue().body();
+            CliException failure = entry.getValue().failure();
             if (failure != null) {
                 failures.put(name, failure);
             }
@@ -41,17 +41,17 @@ final class FleetStatus {
     /**
      * Asks and prints. A cluster that fails doesn't hide the others.
      *
-     * @param list print all groups and nothing else
+     * @param groupsOnly print all groups and nothing else
      * @return the exit code of the first cluster that has failed
      */
-    static int show(Hactl hactl, Clusters clusters, boolean list) throws CliException {
+    static int show(Hactl hactl, Clusters clusters, boolean groupsOnly) throws CliException {
         FleetStatus fleet = new FleetStatus(hactl, clusters);
-        if (hactl.forMachines() || list) {
-            fleet.failures().forEach(problem -> hactl.surroundings().err().println("hactl: " + problem));
+        if (hactl.isMachineOutput() || groupsOnly) {
+            fleet.failureProblems().forEach(problem -> hactl.context().err().println("hactl: " + problem));
         }
-        if (hactl.forMachines()) {
+        if (hactl.isMachineOutput()) {
             hactl.print(fleet.json.toString());
-        } else if (list) {
+        } else if (groupsOnly) {
             fleet.printGroups(true);
         } else {
             fleet.print();
@@ -62,7 +62,7 @@ final class FleetStatus {
                 .orElse(ExitCode.OK);
     }
 
-    private List<Problem> failures() {
+    private List<Problem> failureProblems() {
         List<Problem> problems = new ArrayList<>();
         failures.forEach((name, failure) -> problems.add(Problem.critical(
                         ProblemCode.ARBITER_CLUSTER_UNAVAILABLE,
@@ -71,85 +71,85 @@ final class FleetStatus {
                                         ? "Its groups are shown as one of its masters knows them."
                                         : "Its groups are missing here."),
                         "Run 'hactl --cluster " + name + " master list', and check its masters.")
-                .about(name)));
+                .withSubject(name)));
         return problems;
     }
 
     private void print() {
-        PrintWriter out = hactl.surroundings().out();
-        List<Problem> problems = failures();
+        PrintWriter out = hactl.context().out();
+        List<Problem> problems = failureProblems();
         TreeMap<String, List<String>> rows = new TreeMap<>();
         failures.keySet().forEach(name -> rows.put(name, List.of(name, "unreachable", "-", "-", "-")));
         statuses.forEach((name, status) -> {
             problems.addAll(ProblemPrinter.within(name, StatusCommand.problems(status)));
-            long there = status.masters().stream()
+            long activeMasters = status.masters().stream()
                     .filter(master -> List.of("leader", "follower").contains(master.state()))
                     .count();
             rows.put(
                     name,
                     List.of(
                             name,
-                            Paint.orDash(status.leader()),
-                            there + "/" + status.masters().size(),
+                            TablePrinter.orDash(status.leader()),
+                            activeMasters + "/" + status.masters().size(),
                             Integer.toString(status.groups().size()),
                             Long.toString(status.groups().stream()
-                                    .filter(StatusCommand::well)
+                                    .filter(StatusCommand::isHealthy)
                                     .count())));
         });
-        problems.addAll(0, adoptedTwice());
+        problems.addAll(0, findDuplicateAdoptions());
         new ProblemPrinter(hactl).print(problems, StatusCommand.MAX_PROBLEMS);
-        out.print(hactl.paint()
+        out.print(hactl.printer()
                 .table(List.of("CLUSTER", "LEADER", "MASTERS", "GROUPS", "OK"), List.copyOf(rows.values())));
         out.println();
         printGroups(statuses.values().stream()
                         .mapToInt(status -> status.groups().size())
                         .sum()
-                <= StatusCommand.AT_A_GLANCE);
+                <= StatusCommand.MAX_LISTED_GROUPS);
         statuses.values()
                 .forEach(status -> status.groups()
                         .forEach(group -> StatusCommand.printScheduled(out, group.name(), group.scheduled())));
     }
 
     /** No cluster can notice this by itself. */
-    private List<Problem> adoptedTwice() {
-        Map<String, String> keepers = new TreeMap<>();
+    private List<Problem> findDuplicateAdoptions() {
+        Map<String, String> owners = new TreeMap<>();
         List<Problem> problems = new ArrayList<>();
         statuses.forEach((name, status) -> status.groups().forEach(group -> {
-            String other = group.epoch() == 0 ? null : keepers.put(group.name(), name);
+            String other = group.epoch() == 0 ? null : owners.put(group.name(), name);
             if (other != null) {
                 problems.add(Problem.critical(
                                 ProblemCode.GROUP_ADOPTED_TWICE,
                                 "The arbiter clusters " + other + " and " + name
                                         + " have both adopted a group of this name.",
                                 "If it is one group, list the masters of only one arbiter cluster in its agents' settings.")
-                        .about(group.name()));
+                        .withSubject(group.name()));
             }
         }));
         return problems;
     }
 
-    private void printGroups(boolean all) {
+    private void printGroups(boolean includeHealthy) {
         List<List<String>> rows = new ArrayList<>();
-        int well = 0;
-        for (Map.Entry<String, StatusView> each : statuses.entrySet()) {
-            for (GroupSummary group : each.getValue().groups()) {
-                if (all || !StatusCommand.well(group)) {
-                    rows.add(beginningWith(each.getKey(), GroupCommand.row(group)));
+        int healthyCount = 0;
+        for (Map.Entry<String, StatusView> entry : statuses.entrySet()) {
+            for (GroupSummary group : entry.getValue().groups()) {
+                if (includeHealthy || !StatusCommand.isHealthy(group)) {
+                    rows.add(prepend(entry.getKey(), GroupCommand.row(group)));
                 } else {
-                    well++;
+                    healthyCount++;
                 }
             }
         }
-        PrintWriter out = hactl.surroundings().out();
+        PrintWriter out = hactl.context().out();
         if (!rows.isEmpty()) {
-            out.print(hactl.paint().table(beginningWith("CLUSTER", GroupCommand.HEADS), rows));
-        } else if (well == 0) {
+            out.print(hactl.printer().table(prepend("CLUSTER", GroupCommand.HEADERS), rows));
+        } else if (healthyCount == 0) {
             out.println("No groups.");
         }
-        StatusCommand.printWell(out, well, rows.isEmpty());
+        StatusCommand.printHealthyCount(out, healthyCount, rows.isEmpty());
     }
 
-    private static List<String> beginningWith(String first, List<String> rest) {
+    private static List<String> prepend(String first, List<String> rest) {
         List<String> row = new ArrayList<>(rest);
         row.add(0, first);
         return row;

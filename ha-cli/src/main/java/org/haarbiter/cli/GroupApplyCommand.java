@@ -7,8 +7,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.stream.Stream;
-import org.haarbiter.admin.GroupSettings;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
                     + " name. All mistakes of all files are reported at once; with any, nothing is changed."
         })
 final class GroupApplyCommand extends GroupFilesCommand {
-    private static final String ENDING = ".yaml";
+    private static final String EXTENSION = ".yaml";
 
     @Option(
             names = {"-f", "--file"},
@@ -40,30 +40,30 @@ final class GroupApplyCommand extends GroupFilesCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String why = reason == null ? "" : reason.strip();
-        if (!dryRun && why.isEmpty()) {
+        String reasonText = reason == null ? "" : reason.strip();
+        if (!dryRun && reasonText.isEmpty()) {
             throw new CliException(
                     ExitCode.USAGE, "--reason: missing (must say why, for the switch log; or give --dry-run)");
         }
-        SortedMap<String, GroupSettings> wanted;
+        SortedMap<String, GroupSettings> desired;
         try {
-            wanted = GroupFile.read(filesOf(files));
+            desired = GroupFile.read(expandDirectories(files));
         } catch (SettingsException e) {
             throw new CliException(ExitCode.USAGE, String.valueOf(e.getMessage()));
         }
-        return change(client, wanted, dryRun, why);
+        return applyAll(client, desired, dryRun, reasonText);
     }
 
-    private static List<Path> filesOf(List<Path> given) throws CliException {
+    private static List<Path> expandDirectories(List<Path> paths) throws CliException {
         List<Path> found = new ArrayList<>();
-        for (Path path : given) {
+        for (Path path : paths) {
             if (!Files.isDirectory(path)) {
                 found.add(path);
                 continue;
             }
             int before = found.size();
             try (Stream<Path> entries = Files.list(path)) {
-                entries.filter(entry -> entry.toString().endsWith(ENDING))
+                entries.filter(entry -> entry.toString().endsWith(EXTENSION))
                         .sorted()
                         .forEach(found::add);
             } catch (IOException e) {
@@ -71,7 +71,7 @@ final class GroupApplyCommand extends GroupFilesCommand {
             }
             if (found.size() == before) {
                 throw new CliException(
-                        ExitCode.USAGE, path + ": no file in it ends with " + ENDING + " (must be one at least)");
+                        ExitCode.USAGE, path + ": no file in it ends with " + EXTENSION + " (must be one at least)");
             }
         }
         return found;

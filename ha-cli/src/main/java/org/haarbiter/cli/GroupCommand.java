@@ -2,14 +2,14 @@ package org.haarbiter.cli;
 
 import java.io.PrintWriter;
 import java.util.List;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.ExpectedView;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.MemberView;
-import org.haarbiter.admin.NamesView;
-import org.haarbiter.admin.PolicyChange;
-import org.haarbiter.admin.StatusView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.RegistrationView;
+import org.haarbiter.common.api.StatusView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -29,8 +29,8 @@ import picocli.CommandLine.Parameters;
             GroupMoveCommand.class,
             GroupCommand.Forget.class
         })
-final class GroupCommand extends CommandOfCommands {
-    static final List<String> HEADS =
+final class GroupCommand extends ParentCommand {
+    static final List<String> HEADERS =
             List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS");
 
     GroupCommand() {
@@ -39,22 +39,22 @@ final class GroupCommand extends CommandOfCommands {
                         + " hactl group forget GROUP");
     }
 
-    static String table(Paint paint, List<GroupSummary> groups) {
+    static String table(TablePrinter printer, List<GroupSummary> groups) {
         return groups.isEmpty()
                 ? "No groups.\n"
-                : paint.table(HEADS, groups.stream().map(GroupCommand::row).toList());
+                : printer.table(HEADERS, groups.stream().map(GroupCommand::row).toList());
     }
 
     static List<String> row(GroupSummary group) {
         return List.of(
                 group.name(),
-                Paint.orDash(group.engine()),
+                TablePrinter.orDash(group.engine()),
                 group.state(),
-                Paint.orDash(group.primary()),
-                Paint.orDash(group.writer().primaryAddress()),
+                TablePrinter.orDash(group.primary()),
+                TablePrinter.orDash(group.writer().primaryAddress()),
                 Long.toString(group.epoch()),
                 group.health().healthyMembers() + "/" + group.health().members(),
-                Paint.duration(group.health().maxLagMillis()),
+                TablePrinter.duration(group.health().maxLagMillis()),
                 group.names());
     }
 
@@ -67,11 +67,11 @@ final class GroupCommand extends CommandOfCommands {
 
         @Override
         int run(Clusters clusters) throws CliException {
-            return clusters.several() ? FleetStatus.show(hactl(), clusters, true) : super.run(clusters);
+            return clusters.spansMultiple() ? FleetStatus.show(hactl(), clusters, true) : super.run(clusters);
         }
 
         private void print(List<GroupSummary> groups) {
-            out().print(table(hactl().paint(), groups));
+            out().print(table(hactl().printer(), groups));
             for (GroupSummary group : groups) {
                 if (!group.awaited().isEmpty()) {
                     out().println(group.name() + " is expected, and nothing is heard of the agents of "
@@ -89,7 +89,7 @@ final class GroupCommand extends CommandOfCommands {
                 "Changes what a group promises of acknowledged writes, and when it switches among many. What isn't given stays."
                         + " The arbiter brings the servers' settings in line."
             })
-    static final class Set extends ActCommand {
+    static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
@@ -98,14 +98,14 @@ final class GroupCommand extends CommandOfCommands {
 
         @Override
         int run(AdminClient client) throws CliException {
-            PolicyChange change = policy.change();
-            if (change.equals(PolicyChange.NONE)) {
+            PolicyPatch patch = policy.toPatch();
+            if (patch.equals(PolicyPatch.NONE)) {
                 throw new CliException(
                         ExitCode.USAGE,
                         "nothing to change: give --durability, --max-lag-millis, --max-lag-transactions,"
                                 + " --on-no-acknowledger, --priority or --drills");
             }
-            send(client, new Act.SetPolicy(group, change, user(), why()));
+            send(client, new AdminCommand.SetPolicy(group, patch, user(), reason()));
             return ExitCode.OK;
         }
     }
@@ -118,7 +118,7 @@ final class GroupCommand extends CommandOfCommands {
                 "Of a group that isn't adopted yet it takes back what hactl import announced: it is adopted by what its agents report"
                         + " then."
             })
-    static final class Forget extends ActCommand {
+    static final class Forget extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
@@ -131,12 +131,12 @@ final class GroupCommand extends CommandOfCommands {
         int run(AdminClient client) throws CliException {
             checkReason();
             if (!yes
-                    && client.read(client.get("/v1/groups/" + segment(group)), GroupView.class)
+                    && client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class)
                                     .epoch()
                             > 0) {
                 confirm("The arbiter forgets " + group + " with all its members, and its DNS names go.", group);
             }
-            send(client, new Act.ForgetGroup(group, user(), why()));
+            send(client, new AdminCommand.ForgetGroup(group, user(), reason()));
             return ExitCode.OK;
         }
     }
@@ -152,19 +152,19 @@ final class GroupCommand extends CommandOfCommands {
         @Override
         int run(AdminClient client) throws CliException {
             return show(
-                    client, "/v1/groups/" + segment(group), GroupView.class, view -> print(hactl(), view, positions));
+                    client, "/v1/groups/" + urlEncode(group), GroupView.class, view -> print(hactl(), view, positions));
         }
 
         static void print(Hactl hactl, GroupView view, boolean positions) {
-            PrintWriter out = hactl.surroundings().out();
-            Paint paint = hactl.paint();
-            out.println(paint.bold("Group " + view.name()) + ": " + paint.state(view.state())
+            PrintWriter out = hactl.context().out();
+            TablePrinter printer = hactl.printer();
+            out.println(printer.bold("Group " + view.name()) + ": " + printer.state(view.state())
                     + (view.primary().isEmpty()
                             ? ""
                             : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
                                     + view.promise().durability()));
             new ProblemPrinter(hactl).print(view.problems());
-            ExpectedView expected = view.orders().expected();
+            RegistrationView expected = view.orders().expected();
             if (expected != null) {
                 out.println("Expected:        " + expected.engine() + " at " + String.join(", ", expected.members())
                         + ", to be " + expected.durability() + " (" + expected.by() + ": " + expected.reason() + ")");
@@ -175,7 +175,7 @@ final class GroupCommand extends CommandOfCommands {
             }
             if (!view.phase().equals("steady") && !view.phase().equals("none")) {
                 out.println("Phase:           " + view.phase() + " for "
-                        + Paint.duration(view.stage().phaseMillis()) + ": "
+                        + TablePrinter.duration(view.stage().phaseMillis()) + ": "
                         + view.stage().phaseDetail());
             }
             StatusCommand.printScheduled(out, view.name(), view.orders().scheduled());
@@ -190,7 +190,7 @@ final class GroupCommand extends CommandOfCommands {
                 out.println("Agent lost:      " + view.promise().agentLost());
             }
             out.println();
-            out.print(paint.table(
+            out.print(printer.table(
                     List.of(
                             "MEMBER",
                             "SITE",
@@ -204,38 +204,38 @@ final class GroupCommand extends CommandOfCommands {
                             "HEARD",
                             "PERMISSION"),
                     view.members().stream()
-                            .map(m -> row(m, view.promise().unit()))
+                            .map(member -> row(member, view.promise().unit()))
                             .toList()));
             if (positions) {
                 out.println();
                 view.members()
-                        .forEach(m -> out.println(m.name() + " holds "
-                                + Paint.orDash(m.replication().received()) + ", applied "
-                                + Paint.orDash(m.replication().applied())));
+                        .forEach(member -> out.println(member.name() + " holds "
+                                + TablePrinter.orDash(member.replication().received()) + ", applied "
+                                + TablePrinter.orDash(member.replication().applied())));
             }
-            print(out, paint, view.names());
+            print(out, printer, view.names());
         }
 
-        private static List<String> row(MemberView m, String unit) {
+        private static List<String> row(MemberView member, String unit) {
             return List.of(
-                    m.name(),
-                    Paint.orDash(m.place().site()),
-                    Paint.orDash(m.place().address()),
-                    m.role(),
-                    m.state(),
-                    writes(m),
-                    Paint.duration(m.replication().lagMillis()),
-                    counted(m.replication().transactionsBehind(), unit),
-                    counted(m.replication().transactionsToApply(), unit),
-                    m.agent().heardMillisAgo() < 0
+                    member.name(),
+                    TablePrinter.orDash(member.place().site()),
+                    TablePrinter.orDash(member.place().address()),
+                    member.role(),
+                    member.state(),
+                    writeState(member),
+                    TablePrinter.duration(member.replication().lagMillis()),
+                    formatCount(member.replication().transactionsBehind(), unit),
+                    formatCount(member.replication().transactionsToApply(), unit),
+                    member.agent().heardMillisAgo() < 0
                             ? "never"
-                            : Paint.duration(m.agent().heardMillisAgo()) + " ago",
-                    m.writes().leaseEndsMillis() > 0
-                            ? "ends in " + Paint.duration(m.writes().leaseEndsMillis())
+                            : TablePrinter.duration(member.agent().heardMillisAgo()) + " ago",
+                    member.writes().leaseEndsMillis() > 0
+                            ? "ends in " + TablePrinter.duration(member.writes().leaseEndsMillis())
                             : "-");
         }
 
-        private static String counted(long count, String unit) {
+        private static String formatCount(long count, String unit) {
             return count < 0
                     ? "-"
                     : count
@@ -246,37 +246,39 @@ final class GroupCommand extends CommandOfCommands {
                             };
         }
 
-        private static String writes(MemberView m) {
-            if (m.state().equals("silent")) {
+        private static String writeState(MemberView member) {
+            if (member.state().equals("silent")) {
                 return "?";
             }
-            if (m.writes().openEpoch() > 0) {
-                return "open@" + m.writes().openEpoch();
+            if (member.writes().openEpoch() > 0) {
+                return "open@" + member.writes().openEpoch();
             }
-            if (m.writes().writable()) {
+            if (member.writes().writable()) {
                 return "WRITABLE";
             }
-            if (m.writes().sealedEpoch() > 0) {
-                return "sealed@" + m.writes().sealedEpoch();
+            if (member.writes().sealedEpoch() > 0) {
+                return "sealed@" + member.writes().sealedEpoch();
             }
-            return m.writes().fencedEpoch() > 0 ? "fenced@" + m.writes().fencedEpoch() : "read-only";
+            return member.writes().fencedEpoch() > 0
+                    ? "fenced@" + member.writes().fencedEpoch()
+                    : "read-only";
         }
 
-        private static void print(PrintWriter out, Paint paint, NamesView names) {
+        private static void print(PrintWriter out, TablePrinter printer, DnsNamesView names) {
             if (names.state().equals("none")) {
                 return;
             }
             out.println();
-            out.println("DNS: " + paint.state(names.state()) + ", epoch " + names.publishedEpoch() + " on every server"
-                    + (names.detail().isEmpty() ? "" : ": " + names.detail()));
-            for (NamesView.Name name : names.wanted()) {
+            out.println("DNS: " + printer.state(names.state()) + ", epoch " + names.publishedEpoch()
+                    + " on every server" + (names.detail().isEmpty() ? "" : ": " + names.detail()));
+            for (DnsNamesView.Name name : names.wanted()) {
                 out.println("  " + name.name() + " -> "
                         + (name.addresses().isEmpty() ? "(no address)" : String.join(", ", name.addresses())) + " (ttl "
                         + name.ttlSeconds() + " s)"
                         + (name.rule().isEmpty() ? "" : ", " + name.rule()));
             }
-            for (NamesView.Server server : names.servers()) {
-                out.println("  " + server.server() + " " + paint.state(server.state())
+            for (DnsNamesView.Server server : names.servers()) {
+                out.println("  " + server.server() + " " + printer.state(server.state())
                         + (server.detail().isEmpty() ? "" : ": " + server.detail()));
             }
         }

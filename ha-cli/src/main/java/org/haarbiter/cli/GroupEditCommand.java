@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
-import org.haarbiter.admin.GroupSettings;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.settings.SettingsException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
                     + " what was saved."
         })
 final class GroupEditCommand extends GroupFilesCommand {
-    private static final String USUAL_EDITOR = "vi";
+    private static final String DEFAULT_EDITOR = "vi";
 
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
@@ -38,45 +38,45 @@ final class GroupEditCommand extends GroupFilesCommand {
             throw new CliException(ExitCode.USAGE, "--reason: empty (must say why, for the switch log)");
         }
         Path file = null;
-        boolean kept = false;
+        boolean keepFile = false;
         try {
             // By the JDK for its owner alone.
             file = Files.createTempFile("hactl-", ".yaml");
-            Files.writeString(file, GroupFile.text(group, settings(client, group)));
+            Files.writeString(file, GroupFile.toYaml(group, fetchSettings(client, group)));
             edit(file);
-            kept = true;
-            int code = change(client, saved(file), false, reason.strip());
-            kept = code != ExitCode.OK;
+            keepFile = true;
+            int code = applyAll(client, readEdited(file), false, reason.strip());
+            keepFile = code != ExitCode.OK;
             return code;
         } catch (IOException e) {
             throw new CliException(ExitCode.USAGE, "the settings can't be edited: " + e);
         } finally {
-            if (kept) {
-                hactl().surroundings().err().println("hactl: what was saved is kept for hactl group apply -f " + file);
+            if (keepFile) {
+                hactl().context().err().println("hactl: what was saved is kept for hactl group apply -f " + file);
             } else if (file != null) {
                 delete(file);
             }
         }
     }
 
-    private SortedMap<String, GroupSettings> saved(Path file) throws CliException {
-        SortedMap<String, GroupSettings> wanted;
+    private SortedMap<String, GroupSettings> readEdited(Path file) throws CliException {
+        SortedMap<String, GroupSettings> desired;
         try {
-            wanted = GroupFile.read(List.of(file));
+            desired = GroupFile.read(List.of(file));
         } catch (SettingsException e) {
             throw new CliException(ExitCode.USAGE, e.getMessage() + "\nnothing was changed");
         }
-        if (!wanted.keySet().equals(Set.of(group))) {
+        if (!desired.keySet().equals(Set.of(group))) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "groups: " + String.join(", ", wanted.keySet()) + " (must be " + group + "); nothing was changed");
+                    "groups: " + String.join(", ", desired.keySet()) + " (must be " + group + "); nothing was changed");
         }
-        return wanted;
+        return desired;
     }
 
     private void edit(Path file) throws IOException, CliException {
-        Map<String, String> environment = hactl().surroundings().environment();
-        String editor = environment.getOrDefault("VISUAL", environment.getOrDefault("EDITOR", USUAL_EDITOR));
+        Map<String, String> environment = hactl().context().environment();
+        String editor = environment.getOrDefault("VISUAL", environment.getOrDefault("EDITOR", DEFAULT_EDITOR));
         try {
             // By a shell, since such a variable may hold options.
             int code = new ProcessBuilder("sh", "-c", editor + " \"$1\"", "sh", file.toString())
@@ -97,7 +97,7 @@ final class GroupEditCommand extends GroupFilesCommand {
         try {
             Files.deleteIfExists(file);
         } catch (IOException e) {
-            hactl().surroundings().err().println("hactl: " + file + " can't be deleted: " + e);
+            hactl().context().err().println("hactl: " + file + " can't be deleted: " + e);
         }
     }
 }

@@ -8,12 +8,12 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.admin.ClassChange;
-import org.haarbiter.admin.GroupSettings;
-import org.haarbiter.admin.PolicyChange;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.settings.SettingsReader;
+import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * docs/configuration.md.
  */
 final class GroupFile {
-    private static final int LEAST_PRIORITY = 9;
+    private static final int LOWEST_PRIORITY = 9;
     private static final String MEMBER = "a member's name";
 
     private GroupFile() {}
@@ -32,7 +32,7 @@ final class GroupFile {
         AVAILABLE
     }
 
-    private enum OnNoAcknowledger {
+    private enum OnNoSyncReplica {
         WAIT,
         DEGRADE,
         BLOCK
@@ -49,7 +49,7 @@ final class GroupFile {
         REPLICAS
     }
 
-    private enum FallBack {
+    private enum Fallback {
         NONE,
         REPLICAS,
         ANY
@@ -64,7 +64,7 @@ final class GroupFile {
     static SortedMap<String, GroupSettings> read(List<Path> files) {
         TreeMap<String, GroupSettings> groups = new TreeMap<>();
         TreeMap<String, Path> origins = new TreeMap<>();
-        List<String> mistakes = new ArrayList<>();
+        List<String> errors = new ArrayList<>();
         for (Path file : files) {
             try {
                 SettingsReader.file(file).read(GroupFile::from).forEach((name, settings) -> {
@@ -72,63 +72,63 @@ final class GroupFile {
                     if (other == null) {
                         groups.put(name, settings);
                     } else {
-                        mistakes.add(file + ": groups." + name + ": it stands in " + other
+                        errors.add(file + ": groups." + name + ": it stands in " + other
                                 + " too (must stand in one file, once)");
                     }
                 });
             } catch (SettingsException e) {
-                mistakes.addAll(e.mistakes());
+                errors.addAll(e.errors());
             }
         }
-        if (!mistakes.isEmpty()) {
-            throw new SettingsException(mistakes, null);
+        if (!errors.isEmpty()) {
+            throw new SettingsException(errors, null);
         }
         return groups;
     }
 
     /** A group's current settings, as the text of a file that {@link #read} accepts. */
-    static String text(String name, GroupSettings settings) {
+    static String toYaml(String name, GroupSettings settings) {
         Map<String, Object> group = new LinkedHashMap<>();
-        PolicyChange policy = settings.policy();
-        put(group, "durability", policy.durability());
-        put(group, "max-lag-millis", policy.maxLagMillis());
-        put(group, "max-lag-transactions", policy.maxLagTransactions());
-        put(group, "on-no-acknowledger", policy.onNoAcknowledger());
-        put(group, "priority", policy.priority());
-        put(group, "drills", policy.drills());
+        PolicyPatch policy = settings.policy();
+        putIfNotNull(group, "durability", policy.durability());
+        putIfNotNull(group, "max-lag-millis", policy.maxLagMillis());
+        putIfNotNull(group, "max-lag-transactions", policy.maxLagTransactions());
+        putIfNotNull(group, "on-no-acknowledger", policy.onNoAcknowledger());
+        putIfNotNull(group, "priority", policy.priority());
+        putIfNotNull(group, "drills", policy.drills());
         Map<String, Object> classes = new LinkedHashMap<>();
-        for (ClassChange each : settings.classes() == null ? List.<ClassChange>of() : settings.classes()) {
+        for (TrafficClassSpec spec : settings.classes() == null ? List.<TrafficClassSpec>of() : settings.classes()) {
             classes.put(
-                    each.name(),
-                    each.pins().isEmpty()
-                            ? Map.of("follow", each.follows())
-                            : new TreeMap<>(Map.of("pin", each.pins(), "fall-back", each.fallBack())));
+                    spec.name(),
+                    spec.pins().isEmpty()
+                            ? Map.of("follow", spec.follows())
+                            : new TreeMap<>(Map.of("pin", spec.pins(), "fall-back", spec.fallBack())));
         }
         group.put("classes", classes);
         return YamlText.of(Map.of("groups", Map.of(name, group)));
     }
 
-    private static void put(Map<String, Object> group, String key, @Nullable Object value) {
+    private static void putIfNotNull(Map<String, Object> group, String key, @Nullable Object value) {
         if (value != null) {
             group.put(key, value);
         }
     }
 
-    static SortedMap<String, GroupSettings> from(Section root) {
-        PolicyChange usual = policy(root.section("defaults"), PolicyChange.NONE);
+    static SortedMap<String, GroupSettings> from(SettingsSection root) {
+        PolicyPatch defaults = policy(root.section("defaults"), PolicyPatch.NONE);
         TreeMap<String, GroupSettings> groups = new TreeMap<>();
-        for (Map.Entry<String, Section> each :
-                root.sectionMap("groups", Section::groupProblem).entrySet()) {
-            groups.put(each.getKey(), group(each.getValue(), usual));
+        for (Map.Entry<String, SettingsSection> entry :
+                root.sectionMap("groups", SettingsSection::groupNameError).entrySet()) {
+            groups.put(entry.getKey(), group(entry.getValue(), defaults));
         }
         root.check(!groups.isEmpty(), "groups", "none", "must be one or more groups, by name");
         return groups;
     }
 
-    private static GroupSettings group(Section section, PolicyChange usual) {
-        PolicyChange policy = policy(section, usual);
+    private static GroupSettings group(SettingsSection section, PolicyPatch defaults) {
+        PolicyPatch policy = policy(section, defaults);
         section.check(
-                !"bounded".equals(policy.durability()) || limited(policy),
+                !"bounded".equals(policy.durability()) || mayHaveLagLimit(policy),
                 "durability",
                 "bounded",
                 "needs max-lag-millis, max-lag-transactions or both, greater than 0");
@@ -136,63 +136,70 @@ final class GroupFile {
     }
 
     /** True if the group may have a lag limit. A limit that isn't given stays unchanged, so it may be set already. */
-    private static boolean limited(PolicyChange policy) {
+    private static boolean mayHaveLagLimit(PolicyPatch policy) {
         Long millis = policy.maxLagMillis();
         Long transactions = policy.maxLagTransactions();
         return millis == null || transactions == null || millis > 0 || transactions > 0;
     }
 
-    private static PolicyChange policy(Section section, PolicyChange usual) {
-        return new PolicyChange(
-                section.has("durability") ? word(section.oneOf("durability", Durability.class)) : usual.durability(),
-                number(section, "max-lag-millis", usual.maxLagMillis()),
-                number(section, "max-lag-transactions", usual.maxLagTransactions()),
+    private static PolicyPatch policy(SettingsSection section, PolicyPatch defaults) {
+        return new PolicyPatch(
+                section.has("durability")
+                        ? lowerCaseName(section.oneOf("durability", Durability.class))
+                        : defaults.durability(),
+                number(section, "max-lag-millis", defaults.maxLagMillis()),
+                number(section, "max-lag-transactions", defaults.maxLagTransactions()),
                 section.has("on-no-acknowledger")
-                        ? word(section.oneOf("on-no-acknowledger", OnNoAcknowledger.class))
-                        : usual.onNoAcknowledger(),
+                        ? lowerCaseName(section.oneOf("on-no-acknowledger", OnNoSyncReplica.class))
+                        : defaults.onNoAcknowledger(),
                 section.has("priority")
-                        ? Long.valueOf(section.longAt("priority", 1, LEAST_PRIORITY))
-                        : usual.priority(),
-                section.has("drills") ? word(section.oneOf("drills", Drills.class)) : usual.drills());
+                        ? Long.valueOf(section.longAt("priority", 1, LOWEST_PRIORITY))
+                        : defaults.priority(),
+                section.has("drills") ? lowerCaseName(section.oneOf("drills", Drills.class)) : defaults.drills());
     }
 
-    private static @Nullable Long number(Section section, String key, @Nullable Long usual) {
-        return section.has(key) ? Long.valueOf(section.longAt(key, 0, Long.MAX_VALUE)) : usual;
+    private static @Nullable Long number(SettingsSection section, String key, @Nullable Long defaultValue) {
+        return section.has(key) ? Long.valueOf(section.longAt(key, 0, Long.MAX_VALUE)) : defaultValue;
     }
 
-    private static List<ClassChange> classes(Section section) {
-        TreeMap<String, ClassChange> classes = new TreeMap<>();
-        for (Map.Entry<String, Section> each : section.sectionMap("classes").entrySet()) {
-            classes.put(each.getKey(), trafficClass(each.getKey(), each.getValue()));
+    private static List<TrafficClassSpec> classes(SettingsSection section) {
+        TreeMap<String, TrafficClassSpec> classes = new TreeMap<>();
+        for (Map.Entry<String, SettingsSection> entry :
+                section.sectionMap("classes").entrySet()) {
+            classes.put(entry.getKey(), trafficClass(entry.getKey(), entry.getValue()));
         }
         return List.copyOf(classes.values());
     }
 
-    private static ClassChange trafficClass(String name, Section section) {
-        boolean pins = section.has("pin");
-        if (!pins) {
+    private static TrafficClassSpec trafficClass(String name, SettingsSection section) {
+        boolean pinned = section.has("pin");
+        if (!pinned) {
             section.check(
                     !section.has("fall-back"),
                     "fall-back",
                     section.string("fall-back", ""),
                     "only with pin: what else could it fall back from?");
-            return new ClassChange(name, word(section.oneOf("follow", Follow.class)), List.of(), word(FallBack.NONE));
+            return new TrafficClassSpec(
+                    name,
+                    lowerCaseName(section.oneOf("follow", Follow.class)),
+                    List.of(),
+                    lowerCaseName(Fallback.NONE));
         }
         section.check(
                 !section.has("follow"),
                 "follow",
                 section.string("follow", ""),
                 "must not stand beside pin: one of both");
-        return new ClassChange(
+        return new TrafficClassSpec(
                 name,
                 "members",
-                section.strings("pin", 1, 64, Section.NAME, MEMBER).stream()
+                section.strings("pin", 1, 64, SettingsSection.NAME, MEMBER).stream()
                         .sorted()
                         .toList(),
-                word(section.oneOf("fall-back", FallBack.NONE)));
+                lowerCaseName(section.oneOf("fall-back", Fallback.NONE)));
     }
 
-    private static String word(Enum<?> constant) {
+    private static String lowerCaseName(Enum<?> constant) {
         return constant.name().toLowerCase(Locale.ROOT);
     }
 }

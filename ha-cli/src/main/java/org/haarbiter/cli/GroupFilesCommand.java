@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.ClassChange;
-import org.haarbiter.admin.GroupSettings;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.PolicyChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.TrafficClassSpec;
 
 /** The base class of the commands that make groups match their files. */
 abstract class GroupFilesCommand extends ArbiterCommand {
@@ -21,9 +21,9 @@ abstract class GroupFilesCommand extends ArbiterCommand {
      *
      * @param name the group
      * @param changes the differences from the files
-     * @param refused the masters' reason for refusing a change, or a part of it; empty if they accepted it, or weren't asked
+     * @param rejected the masters' reason for refusing a change, or a part of it; empty if they accepted it, or weren't asked
      */
-    record Applied(String name, List<GroupDifference.Line> changes, String refused) {}
+    record GroupOutcome(String name, List<GroupDiff.Line> changes, String rejected) {}
 
     /**
      * The result for all files.
@@ -31,7 +31,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
      * @param groups the result of each group, by name
      * @param applied whether the masters were asked to change anything
      */
-    record Outcome(List<Applied> groups, boolean applied) {}
+    record Outcome(List<GroupOutcome> groups, boolean applied) {}
 
     /**
      * Applies the differences, and prints them.
@@ -39,37 +39,37 @@ abstract class GroupFilesCommand extends ArbiterCommand {
      * @param dryRun true to only print the differences
      * @return the exit code
      */
-    final int change(AdminClient client, SortedMap<String, GroupSettings> wanted, boolean dryRun, String why)
+    final int applyAll(AdminClient client, SortedMap<String, GroupSettings> desired, boolean dryRun, String reason)
             throws CliException {
-        List<Applied> groups = new ArrayList<>();
-        boolean refused = false;
-        for (Map.Entry<String, GroupDifference> each :
-                differences(client, wanted).entrySet()) {
-            String problem = dryRun ? "" : apply(client, each.getKey(), each.getValue(), why);
-            refused |= !problem.isEmpty();
-            Applied applied = new Applied(each.getKey(), each.getValue().lines(), problem);
-            groups.add(applied);
-            if (!hactl().forMachines()) {
-                print(applied);
+        List<GroupOutcome> groups = new ArrayList<>();
+        boolean rejected = false;
+        for (Map.Entry<String, GroupDiff> entry : diffAll(client, desired).entrySet()) {
+            String rejection = dryRun ? "" : apply(client, entry.getKey(), entry.getValue(), reason);
+            rejected |= !rejection.isEmpty();
+            GroupOutcome outcome =
+                    new GroupOutcome(entry.getKey(), entry.getValue().lines(), rejection);
+            groups.add(outcome);
+            if (!hactl().isMachineOutput()) {
+                print(outcome);
             }
         }
-        if (hactl().forMachines()) {
-            hactl().print(json(new Outcome(groups, !dryRun)));
+        if (hactl().isMachineOutput()) {
+            hactl().print(toJson(new Outcome(groups, !dryRun)));
         } else {
-            summary(groups, dryRun);
+            printSummary(groups, dryRun);
         }
-        return refused ? ExitCode.REFUSED : ExitCode.OK;
+        return rejected ? ExitCode.REJECTED : ExitCode.OK;
     }
 
     /** The difference of each group. All groups are compared before anything is changed. */
-    private static SortedMap<String, GroupDifference> differences(
-            AdminClient client, SortedMap<String, GroupSettings> wanted) throws CliException {
-        TreeMap<String, GroupDifference> differences = new TreeMap<>();
+    private static SortedMap<String, GroupDiff> diffAll(AdminClient client, SortedMap<String, GroupSettings> desired)
+            throws CliException {
+        TreeMap<String, GroupDiff> differences = new TreeMap<>();
         List<String> problems = new ArrayList<>();
-        for (Map.Entry<String, GroupSettings> each : wanted.entrySet()) {
-            String name = each.getKey();
+        for (Map.Entry<String, GroupSettings> entry : desired.entrySet()) {
+            String name = entry.getKey();
             try {
-                differences.put(name, GroupDifference.of(settings(client, name), each.getValue()));
+                differences.put(name, GroupDiff.of(fetchSettings(client, name), entry.getValue()));
             } catch (CliException e) {
                 if (e.exitCode() != ExitCode.NOT_FOUND) {
                     throw e;
@@ -84,8 +84,8 @@ abstract class GroupFilesCommand extends ArbiterCommand {
     }
 
     /** The current settings of a group. A group that isn't adopted has none, and counts as not found. */
-    static GroupSettings settings(AdminClient client, String name) throws CliException {
-        GroupSettings settings = client.read(client.get("/v1/groups/" + segment(name)), GroupView.class)
+    static GroupSettings fetchSettings(AdminClient client, String name) throws CliException {
+        GroupSettings settings = client.read(client.get("/v1/groups/" + urlEncode(name)), GroupView.class)
                 .orders()
                 .settings();
         if (settings == null) {
@@ -97,51 +97,53 @@ abstract class GroupFilesCommand extends ArbiterCommand {
     }
 
     /** Sends the changes up to the first refusal, and returns that refusal; empty if there was none. */
-    private String apply(AdminClient client, String group, GroupDifference difference, String why) throws CliException {
-        List<Act> acts = new ArrayList<>();
-        String user = hactl().surroundings().user();
-        if (!difference.policy().equals(PolicyChange.NONE)) {
-            acts.add(new Act.SetPolicy(group, difference.policy(), user, why));
+    private String apply(AdminClient client, String group, GroupDiff difference, String reason) throws CliException {
+        List<AdminCommand> commands = new ArrayList<>();
+        String user = hactl().context().user();
+        if (!difference.policy().equals(PolicyPatch.NONE)) {
+            commands.add(new AdminCommand.SetPolicy(group, difference.policy(), user, reason));
         }
         // Those that go first: a group may have no room for both.
         for (String name : difference.removed()) {
-            acts.add(new Act.RemoveClass(group, new ClassChange(name, "", List.of(), ""), user, why));
+            commands.add(
+                    new AdminCommand.RemoveClass(group, new TrafficClassSpec(name, "", List.of(), ""), user, reason));
         }
-        for (ClassChange change : difference.set()) {
-            acts.add(new Act.SetClass(group, change, user, why));
+        for (TrafficClassSpec spec : difference.upserted()) {
+            commands.add(new AdminCommand.SetClass(group, spec, user, reason));
         }
-        for (Act act : acts) {
-            Judged judged = judge(client, act);
-            if (!judged.result().accepted()) {
-                return judged.result().sentence();
+        for (AdminCommand command : commands) {
+            CommandResponse response = submit(client, command);
+            if (!response.result().accepted()) {
+                return response.result().sentence();
             }
         }
         return "";
     }
 
-    private void print(Applied group) {
-        Paint paint = hactl().paint();
+    private void print(GroupOutcome group) {
+        TablePrinter printer = hactl().printer();
         if (!group.changes().isEmpty()) {
-            out().println(paint.bold("Group " + group.name()));
+            out().println(printer.bold("Group " + group.name()));
             group.changes().forEach(line -> out().println("  " + line));
         }
-        if (!group.refused().isEmpty()) {
-            out().println("  ! " + paint.problem("refused: " + group.refused()));
+        if (!group.rejected().isEmpty()) {
+            out().println("  ! " + printer.problem("refused: " + group.rejected()));
         }
     }
 
-    private void summary(List<Applied> groups, boolean dryRun) {
-        long changing = groups.stream().filter(g -> !g.changes().isEmpty()).count();
-        long refused = groups.stream().filter(g -> !g.refused().isEmpty()).count();
-        out().println(groups.size() + " group(s): " + (changing - refused) + (dryRun ? " would change, " : " changed, ")
-                + (groups.size() - changing) + " were so already"
-                + (refused > 0
-                        ? ", " + refused + " refused (the others stand as they are; mend the file and apply it again)"
+    private void printSummary(List<GroupOutcome> groups, boolean dryRun) {
+        long changedCount = groups.stream().filter(g -> !g.changes().isEmpty()).count();
+        long rejected = groups.stream().filter(g -> !g.rejected().isEmpty()).count();
+        out().println(groups.size() + " group(s): " + (changedCount - rejected)
+                + (dryRun ? " would change, " : " changed, ")
+                + (groups.size() - changedCount) + " were so already"
+                + (rejected > 0
+                        ? ", " + rejected + " refused (the others stand as they are; mend the file and apply it again)"
                         : "")
                 + (dryRun ? "; nothing was changed" : ""));
     }
 
-    private static String json(Outcome outcome) throws CliException {
+    private static String toJson(Outcome outcome) throws CliException {
         try {
             return new ObjectMapper().writeValueAsString(outcome);
         } catch (JsonProcessingException e) {

@@ -6,8 +6,8 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import org.haarbiter.admin.LogView;
-import org.haarbiter.admin.SwitchView;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.SwitchView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -17,45 +17,46 @@ import picocli.CommandLine.Parameters;
                 "Who was primary when, under which epoch, and why; the newest first, as far back as the leader's switch"
                         + " log reaches.")
 final class GroupHistoryCommand extends ArbiterCommand {
-    private static final DateTimeFormatter MOMENT = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
+    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
     @Override
     int run(AdminClient client) throws CliException {
-        return show(client, "/v1/log?limit=1000&since=1&group=" + segment(group), LogView.class, this::print);
+        return show(client, "/v1/log?limit=1000&since=1&group=" + urlEncode(group), AuditLogView.class, this::print);
     }
 
-    private void print(LogView log) {
+    private void print(AuditLogView log) {
         List<List<String>> rows = new ArrayList<>();
         long end = System.currentTimeMillis();
-        boolean now = true;
-        for (SwitchView one : log.switches()) {
+        boolean isCurrent = true;
+        for (SwitchView switchView : log.switches()) {
             // One that never came to its end made nobody primary; where it was given up the old one went on under its
             // epoch.
-            boolean took = one.outcome().equals("completed") || one.outcome().equals("abandoned");
-            if (!took || one.to().isEmpty()) {
+            boolean finished = switchView.outcome().equals("completed")
+                    || switchView.outcome().equals("abandoned");
+            if (!finished || switchView.to().isEmpty()) {
                 continue;
             }
-            long start =
-                    one.times().startedWallMillis() + Math.max(0, one.times().durationMillis());
+            long start = switchView.times().startedWallMillis()
+                    + Math.max(0, switchView.times().durationMillis());
             rows.add(List.of(
-                    Instant.ofEpochMilli(start).atZone(ZoneId.systemDefault()).format(MOMENT),
-                    one.to(),
-                    Long.toString(one.epoch()),
-                    Paint.duration(Math.max(0, end - start)) + (now ? " till now" : ""),
-                    one.outcome().equals("abandoned") ? "stayed" : one.kind(),
-                    one.origin().by(),
-                    one.origin().cause()));
-            end = one.times().startedWallMillis();
-            now = false;
+                    Instant.ofEpochMilli(start).atZone(ZoneId.systemDefault()).format(DATE_TIME),
+                    switchView.to(),
+                    Long.toString(switchView.epoch()),
+                    TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " till now" : ""),
+                    switchView.outcome().equals("abandoned") ? "stayed" : switchView.kind(),
+                    switchView.origin().by(),
+                    switchView.origin().cause()));
+            end = switchView.times().startedWallMillis();
+            isCurrent = false;
         }
         if (rows.isEmpty()) {
             out().println("The switch log names no primary of group '" + log.group() + "'.");
             return;
         }
-        out().print(hactl().paint().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "HOW", "BY", "WHY"), rows));
+        out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "HOW", "BY", "WHY"), rows));
         if (log.more()) {
             out().println("(there are older ones: hactl log " + log.group() + " --until DURATION)");
         }

@@ -110,7 +110,7 @@ public final class Hactl implements Runnable {
         }
     }
 
-    private final Surroundings surroundings;
+    private final CliEnvironment context;
 
     @Option(
             names = "--masters",
@@ -181,35 +181,36 @@ public final class Hactl implements Runnable {
     @Spec
     private @Nullable CommandSpec spec;
 
-    Hactl(Surroundings surroundings) {
-        this.surroundings = surroundings;
+    Hactl(CliEnvironment context) {
+        this.context = context;
     }
 
     /** Ends the process with the command's exit code. */
     public static void main(String[] arguments) {
-        System.exit(run(Surroundings.ofProcess(), arguments));
+        System.exit(run(CliEnvironment.ofProcess(), arguments));
     }
 
     /** Runs one command and returns its exit code. */
-    static int run(Surroundings surroundings, String... arguments) {
-        List<String> words = List.of(arguments);
-        List<Class<?>> named =
-                COMMANDS.stream().filter(type -> words.contains(name(type))).toList();
-        Hactl hactl = new Hactl(surroundings);
-        CommandLine commandLine = hactl.commandLine(named.isEmpty() ? COMMANDS : named);
-        if (!named.isEmpty()) {
+    static int run(CliEnvironment context, String... arguments) {
+        List<String> args = List.of(arguments);
+        List<Class<?>> requested = COMMANDS.stream()
+                .filter(type -> args.contains(commandName(type)))
+                .toList();
+        Hactl hactl = new Hactl(context);
+        CommandLine commandLine = hactl.commandLine(requested.isEmpty() ? COMMANDS : requested);
+        if (!requested.isEmpty()) {
             // The usage and the guess at what was meant are made of all commands.
-            commandLine.setParameterExceptionHandler((exception, given) ->
-                    new Hactl(surroundings).commandLine(COMMANDS).execute(given));
+            commandLine.setParameterExceptionHandler((exception, rawArgs) ->
+                    new Hactl(context).commandLine(COMMANDS).execute(rawArgs));
         }
         int code = commandLine.execute(arguments);
-        surroundings.out().flush();
-        surroundings.err().flush();
+        context.out().flush();
+        context.err().flush();
         return code;
     }
 
     /** The word that a command is called by. */
-    static String name(Class<?> command) {
+    static String commandName(Class<?> command) {
         return command.getSimpleName().replace("Command", "").toLowerCase(Locale.ROOT);
     }
 
@@ -221,106 +222,106 @@ public final class Hactl implements Runnable {
     private CommandLine commandLine(List<Class<?>> commands) {
         CommandLine commandLine = new CommandLine(this);
         commands.forEach(commandLine::addSubcommand);
-        commandLine.setOut(surroundings.out());
-        commandLine.setErr(surroundings.err());
+        commandLine.setOut(context.out());
+        commandLine.setErr(context.err());
         commandLine.setColorScheme(CommandLine.Help.defaultColorScheme(
-                wouldColor(surroundings) ? CommandLine.Help.Ansi.ON : CommandLine.Help.Ansi.OFF));
-        commandLine.setParameterExceptionHandler((exception, given) -> misused(exception));
-        commandLine.setExecutionExceptionHandler((exception, failed, parsed) -> {
+                useColor(context) ? CommandLine.Help.Ansi.ON : CommandLine.Help.Ansi.OFF));
+        commandLine.setParameterExceptionHandler((exception, rawArgs) -> printUsageError(exception));
+        commandLine.setExecutionExceptionHandler((exception, failedCommand, parseResult) -> {
             if (!(exception instanceof CliException e)) {
                 throw exception;
             }
-            if (forMachines() && !e.json().isEmpty()) {
+            if (isMachineOutput() && !e.json().isEmpty()) {
                 print(e.json());
             }
-            surroundings.err().println("hactl: " + e.getMessage());
+            context.err().println("hactl: " + e.getMessage());
             return e.exitCode();
         });
         return commandLine;
     }
 
     /** Prints the mistake and the nearest correct usage. An operator who mistyped one word needn't read about all options. */
-    private int misused(ParameterException exception) {
-        PrintWriter err = surroundings.err();
+    private int printUsageError(ParameterException exception) {
+        PrintWriter err = context.err();
         CommandLine commandLine = exception.getCommandLine();
         CommandSpec command = commandLine.getCommandSpec();
         err.println(commandLine.getColorScheme().errorText(String.valueOf(exception.getMessage())));
-        boolean guessed = CommandLine.UnmatchedArgumentException.printSuggestions(exception, err);
+        boolean suggested = CommandLine.UnmatchedArgumentException.printSuggestions(exception, err);
         if (command.subcommands().isEmpty()) {
-            err.println("Usage: " + form(command) + "   (" + command.qualifiedName() + " --help tells all)");
-        } else if (!guessed) {
+            err.println("Usage: " + synopsis(command) + "   (" + command.qualifiedName() + " --help tells all)");
+        } else if (!suggested) {
             commandLine.usage(err);
         }
         return command.exitCodeOnInvalidInput();
     }
 
     /** A command's short usage: its required options and its positional parameters. */
-    private static String form(CommandSpec command) {
-        StringBuilder form = new StringBuilder(command.qualifiedName());
-        for (PositionalParamSpec each : command.positionalParameters()) {
-            if (each.group() == null) {
-                form.append(each.arity().min() == 0 ? " [" + each.paramLabel() + "]" : " " + each.paramLabel());
+    private static String synopsis(CommandSpec command) {
+        StringBuilder synopsis = new StringBuilder(command.qualifiedName());
+        for (PositionalParamSpec arg : command.positionalParameters()) {
+            if (arg.group() == null) {
+                synopsis.append(arg.arity().min() == 0 ? " [" + arg.paramLabel() + "]" : " " + arg.paramLabel());
             }
         }
-        for (ArgGroupSpec each : command.argGroups()) {
-            if (each.multiplicity().min() > 0) {
-                form.append(' ').append(each.synopsis());
+        for (ArgGroupSpec arg : command.argGroups()) {
+            if (arg.multiplicity().min() > 0) {
+                synopsis.append(' ').append(arg.synopsis());
             }
         }
-        for (OptionSpec each : command.options()) {
-            if (each.group() == null && each.required()) {
-                form.append(' ').append(each.longestName()).append(' ').append(each.paramLabel());
+        for (OptionSpec arg : command.options()) {
+            if (arg.group() == null && arg.required()) {
+                synopsis.append(' ').append(arg.longestName()).append(' ').append(arg.paramLabel());
             }
         }
-        return form.toString();
+        return synopsis.toString();
     }
 
     @Override
     public void run() {
-        CommandSpec own = spec;
-        if (own != null) {
-            throw new ParameterException(own.commandLine(), "which command? (see below)");
+        CommandSpec commandSpec = spec;
+        if (commandSpec != null) {
+            throw new ParameterException(commandSpec.commandLine(), "which command? (see below)");
         }
     }
 
-    private boolean wouldColor(Surroundings where) {
-        return where.terminal() && !noColor && !where.environment().containsKey("NO_COLOR");
+    private boolean useColor(CliEnvironment environment) {
+        return environment.terminal() && !noColor && !environment.environment().containsKey("NO_COLOR");
     }
 
-    Surroundings surroundings() {
-        return surroundings;
+    CliEnvironment context() {
+        return context;
     }
 
     /** True if answers are the API's own, and nothing else is written to standard output. */
-    boolean forMachines() {
+    boolean isMachineOutput() {
         return output != Output.table;
     }
 
-    boolean html() {
+    boolean isHtml() {
         return output == Output.html;
     }
 
     /** Prints an answer of the API in the form that was asked for. */
     void print(String json) throws CliException {
         if (output == Output.yaml) {
-            surroundings.out().print(YamlText.of(json));
+            context.out().print(YamlText.of(json));
         } else {
-            surroundings.out().println(json);
+            context.out().println(json);
         }
     }
 
-    Paint paint() {
-        return new Paint(wouldColor(surroundings) && !forMachines());
+    TablePrinter printer() {
+        return new TablePrinter(useColor(context) && !isMachineOutput());
     }
 
     /** All clusters of the settings, whatever {@code --cluster} says. */
     Clusters clusters() throws CliException {
-        String chosen = cluster != null ? cluster : surroundings.environment().getOrDefault("HA_CLUSTER", "");
+        String selected = cluster != null ? cluster : context.environment().getOrDefault("HA_CLUSTER", "");
         return new Clusters(
-                MastersSetting.find(new MastersSetting.Options(masters, ca, certificate, key, tokenFile), surroundings),
-                chosen,
-                limitMillis(),
-                surroundings.err());
+                ClientConfig.resolve(new ClientConfig.Options(masters, ca, certificate, key, tokenFile), context),
+                selected,
+                timeoutMillis(),
+                context.err());
     }
 
     /** The client of the only cluster, or of the chosen one. */
@@ -329,7 +330,7 @@ public final class Hactl implements Runnable {
     }
 
     /** The longest to wait for an answer; 100 to 3,600,000 ms. */
-    int limitMillis() throws CliException {
+    int timeoutMillis() throws CliException {
         if (!(timeoutSeconds >= 0.1 && timeoutSeconds <= 3_600)) {
             throw new CliException(ExitCode.USAGE, "--timeout: " + timeoutSeconds + " (must be 0.1 to 3600 seconds)");
         }

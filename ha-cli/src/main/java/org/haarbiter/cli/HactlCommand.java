@@ -3,9 +3,9 @@ package org.haarbiter.cli;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.concurrent.Callable;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.Acts;
-import org.haarbiter.admin.CommandResult;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AdminCommandBinder;
+import org.haarbiter.common.api.CommandResult;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -18,15 +18,15 @@ abstract class HactlCommand implements Callable<Integer> {
     private @Nullable CommandSpec spec;
 
     final Hactl hactl() {
-        CommandSpec own = spec;
-        if (own == null) {
+        CommandSpec commandSpec = spec;
+        if (commandSpec == null) {
             throw new IllegalStateException("picocli hasn't set the command up");
         }
-        return (Hactl) own.root().userObject();
+        return (Hactl) commandSpec.root().userObject();
     }
 
     /** The group that the command line names, by a parameter or an option with the label GROUP; null if it names none. */
-    final @Nullable String groupGiven() {
+    final @Nullable String groupArgument() {
         for (ArgSpec argument : spec == null ? List.<ArgSpec>of() : spec.args()) {
             if (argument.paramLabel().equals("GROUP")
                     && !argument.originalStringValues().isEmpty()) {
@@ -37,7 +37,7 @@ abstract class HactlCommand implements Callable<Integer> {
     }
 
     final PrintWriter out() {
-        return hactl().surroundings().out();
+        return hactl().context().out();
     }
 
     static CliException htmlNotSupported() {
@@ -50,11 +50,11 @@ abstract class HactlCommand implements Callable<Integer> {
     public abstract Integer call() throws CliException;
 
     /** The masters' answer to a command, accepted or refused; {@code body} is the API's own answer. */
-    record Judged(CommandResult result, String body) {}
+    record CommandResponse(CommandResult result, String body) {}
 
     /** Sends a command. */
-    static Judged judge(AdminClient client, Act act) throws CliException {
-        AdminClient.Answer answer = client.post("/v1/commands", Acts.write(act));
-        return new Judged(client.read(answer.body(), CommandResult.class), answer.body());
+    static CommandResponse submit(AdminClient client, AdminCommand command) throws CliException {
+        AdminClient.Response response = client.post("/v1/commands", AdminCommandBinder.write(command));
+        return new CommandResponse(client.read(response.body(), CommandResult.class), response.body());
     }
 }

@@ -9,14 +9,14 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.MasterView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.MasterView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
         name = "import",
         description = "Takes groups over from somewhere else.",
         subcommands = {ImportCommand.FromSentinel.class})
-final class ImportCommand extends CommandOfCommands {
+final class ImportCommand extends ParentCommand {
 
     ImportCommand() {
         super("from where? hactl import sentinel HOST:PORT");
@@ -52,7 +52,7 @@ final class ImportCommand extends CommandOfCommands {
                 paramLabel = "NAME,...",
                 split = ",",
                 description = "Only these groups; may be given more than once.")
-        private List<String> names = new ArrayList<>();
+        private List<String> groupNames = new ArrayList<>();
 
         @Mixin
         private PolicyOptions policy = new PolicyOptions();
@@ -70,7 +70,7 @@ final class ImportCommand extends CommandOfCommands {
                 paramLabel = "DIR",
                 description =
                         "Write the settings of each server's agent to DIR/GROUP/HOST-PORT/ha-agent.yaml; none may be there.")
-        private @Nullable Path agents;
+        private @Nullable Path agentsDirectory;
 
         @Option(
                 names = "--profile",
@@ -94,70 +94,72 @@ final class ImportCommand extends CommandOfCommands {
 
         @Override
         public Integer call() throws CliException {
-            Endpoint asked = asked();
-            checkWords();
-            Credentials login = login();
-            List<WatchedGroup> watched =
-                    chosen(asked, new SentinelReader(asked, login, hactl().limitMillis()).groups());
-            List<ImportedGroup> groups = watched.stream()
-                    .map(group -> ImportedGroup.of(group, watched, asked, policy.change()))
+            HostPort address = sentinelAddress();
+            validateOptions();
+            Credentials credentials = readCredentials();
+            List<SentinelMasterInfo> monitored =
+                    selectGroups(address, new SentinelReader(address, credentials, hactl().timeoutMillis()).groups());
+            List<ImportedGroup> groups = monitored.stream()
+                    .map(group -> ImportedGroup.of(group, monitored, address, policy.toPatch()))
                     .toList();
-            String fitting = profile != null ? profile : fitting(groups);
+            String timingProfile = profile != null ? profile : bestProfile(groups);
             List<ImportedGroup> importable =
                     groups.stream().filter(ImportedGroup::importable).toList();
             // Before anything is changed: a file that is in the way is found now.
-            AgentFiles planned = agents == null ? null : new AgentFiles(agents, importable, masters(), fitting, site);
-            SentinelImport found = new SentinelImport(
-                    asked.toString(),
-                    fitting,
+            AgentFiles agentFiles = agentsDirectory == null
+                    ? null
+                    : new AgentFiles(agentsDirectory, importable, fetchAgentAddresses(), timingProfile, site);
+            SentinelImport result = new SentinelImport(
+                    address.toString(),
+                    timingProfile,
                     groups,
-                    SentinelImport.steps(asked.toString(), fitting, importable),
+                    SentinelImport.steps(address.toString(), timingProfile, importable),
                     List.of(),
                     List.of(),
                     List.of());
-            if (!hactl().forMachines()) {
-                print(found);
+            if (!hactl().isMachineOutput()) {
+                print(result);
             }
             List<String> applied = new ArrayList<>();
-            List<String> refused = new ArrayList<>();
+            List<String> rejected = new ArrayList<>();
             if (apply) {
-                announce(groups, applied, refused);
+                register(groups, applied, rejected);
             }
-            List<String> written = planned == null ? List.of() : planned.write(refused);
-            if (hactl().forMachines()) {
-                hactl().print(json(new SentinelImport(
-                        found.sentinel(), fitting, groups, found.steps(), applied, refused, written)));
+            List<String> written = agentFiles == null ? List.of() : agentFiles.write(rejected);
+            if (hactl().isMachineOutput()) {
+                hactl().print(toJson(new SentinelImport(
+                        result.sentinel(), timingProfile, groups, result.steps(), applied, rejected, written)));
             } else {
                 written.forEach(file -> out().println("written: " + file));
                 if (!apply) {
                     out().println("Nothing was changed. --apply announces the groups to the masters.");
                 }
             }
-            if (!refused.isEmpty()) {
+            if (!rejected.isEmpty()) {
                 throw new CliException(
-                        ExitCode.REFUSED,
-                        "refused: " + String.join(", ", refused) + " (" + (groups.size() - refused.size()) + " of "
+                        ExitCode.REJECTED,
+                        "refused: " + String.join(", ", rejected) + " (" + (groups.size() - rejected.size()) + " of "
                                 + groups.size() + " groups are expected by the masters now)");
             }
             return ExitCode.OK;
         }
 
-        private Endpoint asked() throws CliException {
+        private HostPort sentinelAddress() throws CliException {
             try {
-                return Endpoint.parse(sentinel);
+                return HostPort.parse(sentinel);
             } catch (IllegalArgumentException e) {
                 throw new CliException(ExitCode.USAGE, "the Sentinel's address: " + e.getMessage());
             }
         }
 
-        private void checkWords() throws CliException {
+        private void validateOptions() throws CliException {
             List<String> profiles = List.of("fast", "normal", "wide");
             if (profile != null && !profiles.contains(profile)) {
                 throw new CliException(
                         ExitCode.USAGE,
                         "--profile: '" + profile + "' (must be one of " + String.join(", ", profiles) + ")");
             }
-            if (!Section.NAME.matcher(site).matches()) {
+            if (!SettingsSection.NAME.matcher(site).matches()) {
                 throw new CliException(
                         ExitCode.USAGE, "--site: '" + site + "' (must be letters, digits, '.', '_' or '-')");
             }
@@ -166,7 +168,7 @@ final class ImportCommand extends CommandOfCommands {
             }
         }
 
-        private @Nullable Credentials login() throws CliException {
+        private @Nullable Credentials readCredentials() throws CliException {
             if (credentialsFile == null) {
                 return null;
             }
@@ -177,38 +179,39 @@ final class ImportCommand extends CommandOfCommands {
             }
         }
 
-        private List<WatchedGroup> chosen(Endpoint asked, List<WatchedGroup> all) throws CliException {
-            List<String> known = all.stream().map(WatchedGroup::name).toList();
-            Set<String> wanted = new LinkedHashSet<>(names);
-            for (String name : wanted) {
+        private List<SentinelMasterInfo> selectGroups(HostPort address, List<SentinelMasterInfo> all)
+                throws CliException {
+            List<String> known = all.stream().map(SentinelMasterInfo::name).toList();
+            Set<String> requested = new LinkedHashSet<>(groupNames);
+            for (String name : requested) {
                 if (!known.contains(name)) {
                     throw new CliException(
                             ExitCode.NOT_FOUND,
-                            "--group: the Sentinel " + asked + " watches no group '" + name + "' ("
+                            "--group: the Sentinel " + address + " watches no group '" + name + "' ("
                                     + (known.isEmpty() ? "it watches none" : "known: " + String.join(", ", known))
                                     + ")");
                 }
             }
             if (known.isEmpty()) {
                 throw new CliException(
-                        ExitCode.NOT_FOUND, "the Sentinel " + asked + " watches no group (see SENTINEL MASTERS)");
+                        ExitCode.NOT_FOUND, "the Sentinel " + address + " watches no group (see SENTINEL MASTERS)");
             }
             return all.stream()
-                    .filter(group -> wanted.isEmpty() || wanted.contains(group.name()))
+                    .filter(group -> requested.isEmpty() || requested.contains(group.name()))
                     .toList();
         }
 
         /** The one timing profile for all groups: that of the least patient group. */
-        private static String fitting(List<ImportedGroup> groups) {
+        private static String bestProfile(List<ImportedGroup> groups) {
             return groups.stream()
                     .map(group -> Timing.Profile.valueOf(group.profile().toUpperCase(Locale.ROOT)))
                     .min(Comparator.naturalOrder())
-                    .map(ImportedGroup::word)
+                    .map(ImportedGroup::profileName)
                     .orElse("normal");
         }
 
         /** The addresses at which the masters listen for agents; empty, with a warning, if they aren't known. */
-        private List<String> masters() throws CliException {
+        private List<String> fetchAgentAddresses() throws CliException {
             List<MasterView> known;
             try {
                 AdminClient client = hactl().client();
@@ -218,7 +221,7 @@ final class ImportCommand extends CommandOfCommands {
                 if (apply) {
                     throw e;
                 }
-                hactl().surroundings()
+                hactl().context()
                         .err()
                         .println(
                                 "hactl: 'masters' is left empty in the agents' settings, since the masters weren't asked: "
@@ -231,40 +234,40 @@ final class ImportCommand extends CommandOfCommands {
                     .toList();
         }
 
-        private void announce(List<ImportedGroup> groups, List<String> applied, List<String> refused)
+        private void register(List<ImportedGroup> groups, List<String> applied, List<String> rejected)
                 throws CliException {
             AdminClient client = hactl().client();
-            String why = reason == null ? "imported from the Redis Sentinel " + sentinel : reason.strip();
+            String reasonText = reason == null ? "imported from the Redis Sentinel " + sentinel : reason.strip();
             for (ImportedGroup group : groups) {
-                String sentence;
+                String message;
                 boolean accepted = false;
                 if (group.importable()) {
-                    Judged judged = judge(
+                    CommandResponse response = submit(
                             client,
-                            new Act.ExpectGroup(
+                            new AdminCommand.ExpectGroup(
                                     group.name(),
                                     group.expected(),
                                     group.policy(),
-                                    hactl().surroundings().user(),
-                                    why));
-                    sentence = judged.result().sentence();
-                    accepted = judged.result().accepted();
+                                    hactl().context().user(),
+                                    reasonText));
+                    message = response.result().sentence();
+                    accepted = response.result().accepted();
                 } else {
-                    sentence = group.problems().get(0).message();
+                    message = group.problems().get(0).message();
                 }
-                applied.add(sentence);
+                applied.add(message);
                 if (!accepted) {
-                    refused.add(group.name());
+                    rejected.add(group.name());
                 }
-                if (!hactl().forMachines()) {
-                    out().println((accepted ? "applied: " : "refused: " + group.name() + ": ") + sentence);
+                if (!hactl().isMachineOutput()) {
+                    out().println((accepted ? "applied: " : "refused: " + group.name() + ": ") + message);
                 }
             }
         }
 
-        private static String json(SentinelImport found) throws CliException {
+        private static String toJson(SentinelImport result) throws CliException {
             try {
-                return new ObjectMapper().writeValueAsString(found);
+                return new ObjectMapper().writeValueAsString(result);
             } catch (JsonProcessingException e) {
                 throw new CliException(ExitCode.USAGE, "can't be written as JSON: " + e.getOriginalMessage());
             }
@@ -272,30 +275,30 @@ final class ImportCommand extends CommandOfCommands {
 
         // For people
 
-        private void print(SentinelImport found) {
-            Paint paint = hactl().paint();
-            out().println("Read from the Sentinel " + found.sentinel() + ": "
+        private void print(SentinelImport result) {
+            TablePrinter printer = hactl().printer();
+            out().println("Read from the Sentinel " + result.sentinel() + ": "
                     + String.join(
                             ", ",
-                            found.groups().stream().map(ImportedGroup::name).toList()));
-            for (ImportedGroup group : found.groups()) {
-                print(paint, group);
+                            result.groups().stream().map(ImportedGroup::name).toList()));
+            for (ImportedGroup group : result.groups()) {
+                print(printer, group);
             }
             out().println();
-            out().println(paint.bold("MOVING OVER"));
+            out().println(printer.bold("MOVING OVER"));
             int number = 0;
-            for (String step : found.steps()) {
+            for (String step : result.steps()) {
                 out().println(step.startsWith(" ") ? "   " + step : ++number + ". " + step);
             }
             out().println();
         }
 
-        private void print(Paint paint, ImportedGroup group) {
+        private void print(TablePrinter printer, ImportedGroup group) {
             out().println();
-            out().println(paint.bold("Group " + group.name()) + ": primary " + group.primary());
+            out().println(printer.bold("Group " + group.name()) + ": primary " + group.primary());
             new ProblemPrinter(hactl()).print(group.problems());
             List<List<String>> rows = new ArrayList<>();
-            for (ImportedGroup.MemberOfSentinel member : group.members()) {
+            for (ImportedGroup.SentinelMember member : group.members()) {
                 rows.add(List.of(
                         member.address(),
                         member.role(),
@@ -304,7 +307,7 @@ final class ImportCommand extends CommandOfCommands {
                                 ? "-"
                                 : member.priority() == 0 ? "0 (never promoted)" : Long.toString(member.priority())));
             }
-            out().print(paint.table(List.of("ADDRESS", "ROLE", "STATE", "PRIORITY"), rows));
+            out().print(printer.table(List.of("ADDRESS", "ROLE", "STATE", "PRIORITY"), rows));
             out().println("Sentinel's settings become:");
             group.settings()
                     .forEach(setting ->

@@ -3,14 +3,14 @@ package org.haarbiter.cli;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import org.haarbiter.admin.ExpectedGroup;
-import org.haarbiter.admin.PolicyChange;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.api.GroupRegistration;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,12 +30,12 @@ import org.jspecify.annotations.Nullable;
 record ImportedGroup(
         String name,
         String primary,
-        List<MemberOfSentinel> members,
-        List<Replaced> settings,
+        List<SentinelMember> members,
+        List<SettingMapping> settings,
         String profile,
         boolean importable,
-        ExpectedGroup expected,
-        PolicyChange policy,
+        GroupRegistration expected,
+        PolicyPatch policy,
         List<Problem> problems,
         List<String> removals) {
 
@@ -49,7 +49,7 @@ record ImportedGroup(
      * @param state {@code up}, or Sentinel's words for what is wrong
      * @param priority its {@code replica-priority}; 0: never promoted; -1 if it isn't known, as for a primary
      */
-    record MemberOfSentinel(String address, String role, String state, long priority) {}
+    record SentinelMember(String address, String role, String state, long priority) {}
 
     /**
      * A setting of Sentinel.
@@ -58,7 +58,7 @@ record ImportedGroup(
      * @param value the value that the Sentinel has
      * @param here the setting's replacement in the arbiter, as a sentence
      */
-    record Replaced(String setting, String value, String here) {}
+    record SettingMapping(String setting, String value, String here) {}
 
     /** Copies the lists. */
     ImportedGroup {
@@ -71,58 +71,62 @@ record ImportedGroup(
     /**
      * Translates a group that a Sentinel watches.
      *
-     * @param all all groups of the Sentinel, including this group
-     * @param asked the Sentinel that reported the group
+     * @param allGroups all groups of the Sentinel, including this group
+     * @param queriedSentinel the Sentinel that reported the group
      */
-    static ImportedGroup of(WatchedGroup group, List<WatchedGroup> all, Endpoint asked, PolicyChange policy) {
-        Timing.Profile profile = nearest(group.downAfterMillis());
-        List<MemberOfSentinel> members = new ArrayList<>();
-        members.add(new MemberOfSentinel(group.primary().toString(), "primary", state(group.flags(), true), -1));
-        for (WatchedGroup.Replica replica : group.replicas()) {
-            members.add(new MemberOfSentinel(
+    static ImportedGroup of(
+            SentinelMasterInfo group,
+            List<SentinelMasterInfo> allGroups,
+            HostPort queriedSentinel,
+            PolicyPatch policy) {
+        Timing.Profile profile = nearestProfile(group.downAfterMillis());
+        List<SentinelMember> members = new ArrayList<>();
+        members.add(new SentinelMember(group.primary().toString(), "primary", state(group.flags(), true), -1));
+        for (SentinelMasterInfo.Replica replica : group.replicas()) {
+            members.add(new SentinelMember(
                     replica.address().toString(),
                     "replica",
-                    state(replica.flags(), replica.linked()),
+                    state(replica.flags(), replica.linkUp()),
                     replica.priority()));
         }
-        List<Problem> obstacles = obstacles(group, all);
-        List<Problem> problems = new ArrayList<>(obstacles);
-        problems.addAll(problems(group, asked));
+        List<Problem> blockers = blockers(group, allGroups);
+        List<Problem> problems = new ArrayList<>(blockers);
+        problems.addAll(problems(group, queriedSentinel));
         List<String> removals = new ArrayList<>();
-        sentinels(group, asked)
+        sentinels(group, queriedSentinel)
                 .forEach(sentinel -> removals.add("redis-cli -h " + sentinel.host() + " -p " + sentinel.port()
                         + " SENTINEL REMOVE " + group.name()));
         return new ImportedGroup(
                 group.name(),
                 group.primary().toString(),
                 members,
-                replaced(group, profile),
-                word(profile),
-                obstacles.isEmpty(),
-                new ExpectedGroup(
+                mapSettings(group, profile),
+                profileName(profile),
+                blockers.isEmpty(),
+                new GroupRegistration(
                         ENGINE,
                         PositionKind.REPLICATION_OFFSET.name().toLowerCase(Locale.ROOT),
-                        group.members().stream().map(Endpoint::toString).toList()),
+                        group.members().stream().map(HostPort::toString).toList()),
                 policy,
                 problems,
                 removals);
     }
 
-    private static List<Endpoint> sentinels(WatchedGroup group, Endpoint asked) {
-        List<Endpoint> sentinels = new ArrayList<>(List.of(asked));
-        group.others().forEach(other -> sentinels.add(other.sentinel()));
+    private static List<HostPort> sentinels(SentinelMasterInfo group, HostPort queriedSentinel) {
+        List<HostPort> sentinels = new ArrayList<>(List.of(queriedSentinel));
+        group.peers().forEach(other -> sentinels.add(other.sentinel()));
         return sentinels;
     }
 
-    private static String state(List<String> flags, boolean linked) {
+    private static String state(List<String> flags, boolean linkUp) {
         if (!flags.isEmpty()) {
             return String.join(",", flags);
         }
-        return linked ? "up" : "up, without its source";
+        return linkUp ? "up" : "up, without its source";
     }
 
     /** The profile whose silence is nearest to the given time, by ratio. Of two equally near profiles, the slower one wins. */
-    static Timing.Profile nearest(long downAfterMillis) {
+    static Timing.Profile nearestProfile(long downAfterMillis) {
         Timing.Profile nearest = Timing.Profile.WIDE;
         for (Timing.Profile profile : List.of(Timing.Profile.NORMAL, Timing.Profile.FAST)) {
             if (distance(profile, downAfterMillis) < distance(nearest, downAfterMillis)) {
@@ -133,46 +137,47 @@ record ImportedGroup(
     }
 
     private static double distance(Timing.Profile profile, long millis) {
-        return Math.abs(Math.log((double) profile.timing().silenceMillis() / Math.max(1, millis)));
+        return Math.abs(Math.log((double) profile.timing().heartbeatTimeoutMillis() / Math.max(1, millis)));
     }
 
-    static String word(Timing.Profile profile) {
+    static String profileName(Timing.Profile profile) {
         return profile.name().toLowerCase(Locale.ROOT);
     }
 
-    private static List<Replaced> replaced(WatchedGroup group, Timing.Profile profile) {
+    private static List<SettingMapping> mapSettings(SentinelMasterInfo group, Timing.Profile profile) {
         Timing timing = profile.timing();
-        long silent = Math.max(timing.silenceMillis(), timing.leaseWithDriftMillis());
-        List<Replaced> settings = new ArrayList<>();
-        settings.add(new Replaced(
+        long failoverMillis = Math.max(timing.heartbeatTimeoutMillis(), timing.leaseWithDriftMillis());
+        List<SettingMapping> settings = new ArrayList<>();
+        settings.add(new SettingMapping(
                 "down-after-milliseconds",
                 Long.toString(group.downAfterMillis()),
-                "timing profile " + word(profile) + " (silence-millis " + timing.silenceMillis()
-                        + "), of the masters and of all agents: a primary that falls silent is replaced " + silent
+                "timing profile " + profileName(profile) + " (silence-millis " + timing.heartbeatTimeoutMillis()
+                        + "), of the masters and of all agents: a primary that falls silent is replaced "
+                        + failoverMillis
                         + " ms after it was last heard, when its permission to write has surely ended; one whose process"
                         + " ends is replaced at once"));
-        settings.add(new Replaced(
+        settings.add(new SettingMapping(
                 "quorum",
                 Long.toString(group.quorum()),
                 "nothing: a majority of the masters decides (3 or 5 of them; agents don't vote)"));
-        settings.add(new Replaced(
+        settings.add(new SettingMapping(
                 "parallel-syncs",
                 Long.toString(group.parallelSyncs()),
                 "nothing: all replicas go over to a new primary at once, since they need only what they lack"
                         + " (repl-backlog-size must hold it)"));
-        settings.add(new Replaced(
+        settings.add(new SettingMapping(
                 "failover-timeout",
                 Long.toString(group.failoverTimeoutMillis()),
                 "nothing: a failover isn't given up. How long a group waits before its next one: 'repeated-failover:' in"
                         + " the masters' settings; how long a planned switch may take: 'drain-millis'"));
         if (!group.notificationScript().isEmpty()) {
-            settings.add(new Replaced(
+            settings.add(new SettingMapping(
                     "notification-script",
                     group.notificationScript(),
                     "nothing runs a script: the masters' audit-file, hactl log and the metrics tell what happens"));
         }
         if (!group.clientReconfigScript().isEmpty()) {
-            settings.add(new Replaced(
+            settings.add(new SettingMapping(
                     "client-reconfig-script",
                     group.clientReconfigScript(),
                     "nothing runs a script: clients hear +switch-master from the masters' 'sentinel' addresses, and 'dns:' in"
@@ -184,45 +189,47 @@ record ImportedGroup(
     // What is missing or wrong
 
     /** The problems that keep the group from being announced to the masters at all. */
-    private static List<Problem> obstacles(WatchedGroup group, List<WatchedGroup> all) {
-        List<Problem> obstacles = new ArrayList<>();
-        String name = Section.groupProblem(group.name());
-        if (name != null) {
-            obstacles.add(Problem.critical(
+    private static List<Problem> blockers(SentinelMasterInfo group, List<SentinelMasterInfo> allGroups) {
+        List<Problem> blockers = new ArrayList<>();
+        String nameError = SettingsSection.groupNameError(group.name());
+        if (nameError != null) {
+            blockers.add(Problem.critical(
                     ProblemCode.IMPORT_REJECTED,
-                    "The name is not a valid group name: " + name + ".",
+                    "The name is not a valid group name: " + nameError + ".",
                     "Have the Sentinels monitor the group under another name, and use that name in its clients."));
         }
-        int members = group.members().size();
-        if (members > ExpectedGroup.MOST_MEMBERS) {
-            obstacles.add(Problem.critical(
+        int memberCount = group.members().size();
+        if (memberCount > GroupRegistration.MAX_MEMBERS) {
+            blockers.add(Problem.critical(
                     ProblemCode.IMPORT_REJECTED,
-                    "A group can have at most " + ExpectedGroup.MOST_MEMBERS + " servers, got " + members + ".",
+                    "A group can have at most " + GroupRegistration.MAX_MEMBERS + " servers, got " + memberCount + ".",
                     "Run SENTINEL RESET " + group.name() + " to drop the servers that no longer exist."));
         }
-        for (Endpoint member : group.members()) {
-            all.stream()
+        for (HostPort member : group.members()) {
+            allGroups.stream()
                     .filter(other -> !other.name().equals(group.name())
                             && other.members().contains(member))
                     .forEach(
-                            other -> obstacles.add(
+                            other -> blockers.add(
                                     Problem.critical(
                                             ProblemCode.IMPORT_REJECTED,
                                             member + " belongs to the group " + other.name()
                                                     + " as well. A server can be in only one group.",
                                             "Run SENTINEL RESET for the group that it has left, or import only one of them with --group.")));
         }
-        return obstacles.stream().map(problem -> problem.about(group.name())).toList();
+        return blockers.stream()
+                .map(problem -> problem.withSubject(group.name()))
+                .toList();
     }
 
-    private static List<Problem> problems(WatchedGroup group, Endpoint asked) {
+    private static List<Problem> problems(SentinelMasterInfo group, HostPort queriedSentinel) {
         List<Problem> problems = new ArrayList<>();
         if (!group.flags().isEmpty()) {
             problems.add(Problem.warning(
                             ProblemCode.IMPORT_SERVER_UNHEALTHY,
                             "The primary is " + String.join(",", group.flags()) + ".",
                             "Wait until the Sentinels have a healthy primary, and import again.")
-                    .about(group.primary().toString()));
+                    .withSubject(group.primary().toString()));
         }
         if (group.members().size() < 2) {
             problems.add(Problem.warning(
@@ -230,12 +237,12 @@ record ImportedGroup(
                             "The Sentinel knows no replica, so the group cannot fail over and is not adopted automatically.",
                             "Add a replica, or adopt the group with 'hactl promote " + group.name()
                                     + " MEMBER --reason ...'.")
-                    .about(group.name()));
+                    .withSubject(group.name()));
         }
-        for (WatchedGroup.Replica replica : group.replicas()) {
+        for (SentinelMasterInfo.Replica replica : group.replicas()) {
             Problem problem = replicaProblem(group, replica);
             if (problem != null) {
-                problems.add(problem.about(replica.address().toString()));
+                problems.add(problem.withSubject(replica.address().toString()));
             }
         }
         if (!group.replicas().isEmpty() && group.replicas().stream().allMatch(replica -> replica.priority() == 0)) {
@@ -243,43 +250,43 @@ record ImportedGroup(
                             ProblemCode.IMPORT_NO_CANDIDATE,
                             "Every replica has replica-priority 0, so none can be promoted.",
                             "Set a positive replica-priority on at least one replica.")
-                    .about(group.name()));
+                    .withSubject(group.name()));
         }
-        for (Endpoint member : group.members()) {
-            Problem problem = addressProblem(member, asked);
+        for (HostPort member : group.members()) {
+            Problem problem = addressProblem(member, queriedSentinel);
             if (problem != null) {
-                problems.add(problem.about(member.toString()));
+                problems.add(problem.withSubject(member.toString()));
             }
         }
-        for (WatchedGroup.Opinion other : group.others()) {
+        for (SentinelMasterInfo.PeerReport other : group.peers()) {
             if (other.primary() == null) {
                 problems.add(Problem.warning(
                                 ProblemCode.IMPORT_SENTINELS_DISAGREE,
                                 "This Sentinel " + other.problem()
                                         + ". It may know another primary, and it must remove the group too.",
                                 "Start it, or run SENTINEL RESET " + group.name() + " on the other Sentinels.")
-                        .about(other.sentinel().toString()));
+                        .withSubject(other.sentinel().toString()));
             } else if (!other.primary().equals(group.primary())) {
                 problems.add(Problem.warning(
                                 ProblemCode.IMPORT_SENTINELS_DISAGREE,
-                                "This Sentinel reports " + other.primary() + " as the primary, but " + asked
+                                "This Sentinel reports " + other.primary() + " as the primary, but " + queriedSentinel
                                         + " reports " + group.primary() + ".",
                                 "Wait until the Sentinels agree, and import again.")
-                        .about(other.sentinel().toString()));
+                        .withSubject(other.sentinel().toString()));
             }
         }
         return problems;
     }
 
-    private static @Nullable Problem replicaProblem(WatchedGroup group, WatchedGroup.Replica replica) {
+    private static @Nullable Problem replicaProblem(SentinelMasterInfo group, SentinelMasterInfo.Replica replica) {
         if (!replica.flags().isEmpty()) {
             return Problem.warning(
                     ProblemCode.IMPORT_SERVER_UNHEALTHY,
                     "The replica is " + String.join(",", replica.flags()) + ". Adoption waits until it runs.",
                     "Start it. If it no longer exists, run SENTINEL RESET " + group.name() + " and import again.");
         }
-        Endpoint primary = group.primary();
-        Endpoint source = replica.source();
+        HostPort primary = group.primary();
+        HostPort source = replica.source();
         if (source != null && !source.equals(primary)) {
             return Problem.warning(
                     ProblemCode.IMPORT_SERVER_UNHEALTHY,
@@ -287,7 +294,7 @@ record ImportedGroup(
                             + ". This prevents adoption.",
                     "Run REPLICAOF " + primary.host() + " " + primary.port() + " on it.");
         }
-        return replica.linked()
+        return replica.linkUp()
                 ? null
                 : Problem.warning(
                         ProblemCode.IMPORT_SERVER_UNHEALTHY,
@@ -295,13 +302,13 @@ record ImportedGroup(
                         "Check its log for network or authentication errors (masterauth).");
     }
 
-    private static @Nullable Problem addressProblem(Endpoint member, Endpoint asked) {
+    private static @Nullable Problem addressProblem(HostPort member, HostPort queriedSentinel) {
         String host = member.host();
-        if (isLoopback(host) && !isLoopback(asked.host())) {
+        if (isLoopback(host) && !isLoopback(queriedSentinel.host())) {
             return Problem.warning(
                     ProblemCode.IMPORT_ADDRESS_UNSUITABLE,
-                    "This is a loopback address, which reaches the server only from the host of the Sentinel " + asked
-                            + ".",
+                    "This is a loopback address, which reaches the server only from the host of the Sentinel "
+                            + queriedSentinel + ".",
                     "Have the server listen on and announce an address that all hosts can reach.");
         }
         if (host.indexOf(':') < 0 && !host.matches("[0-9.]+")) {
@@ -332,17 +339,17 @@ record ImportedGroup(
         text.append(String.join(
                 ", ", expected.members().stream().map(ImportedGroup::quoted).toList()));
         text.append("]\n");
-        line(text, "durability", policy.durability());
-        line(text, "max-lag-millis", policy.maxLagMillis());
-        line(text, "max-lag-transactions", policy.maxLagTransactions());
-        line(text, "on-no-acknowledger", policy.onNoAcknowledger());
-        line(text, "priority", policy.priority());
-        line(text, "drills", policy.drills());
+        appendSetting(text, "durability", policy.durability());
+        appendSetting(text, "max-lag-millis", policy.maxLagMillis());
+        appendSetting(text, "max-lag-transactions", policy.maxLagTransactions());
+        appendSetting(text, "on-no-acknowledger", policy.onNoAcknowledger());
+        appendSetting(text, "priority", policy.priority());
+        appendSetting(text, "drills", policy.drills());
         text.append("# what isn't said is as the section 'redis:' of the masters' settings has it\n");
         return text.toString();
     }
 
-    private static void line(StringBuilder text, String key, @Nullable Object value) {
+    private static void appendSetting(StringBuilder text, String key, @Nullable Object value) {
         if (value != null) {
             text.append(key).append(": ").append(value).append('\n');
         }

@@ -10,10 +10,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.haarbiter.admin.EventView;
-import org.haarbiter.admin.LogView;
-import org.haarbiter.admin.OutageView;
-import org.haarbiter.admin.SwitchView;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.SwitchView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -26,11 +26,11 @@ import picocli.CommandLine.Parameters;
             "A list shows one line a switch, newest first; --switch, --full or --limit 1 show switches in full."
         })
 final class LogCommand extends ArbiterCommand {
-    private static final DateTimeFormatter DAY = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
-    private static final DateTimeFormatter MOMENT = DateTimeFormatter.ofPattern("HH:mm:ss.SSS", Locale.ROOT);
-    private static final int LONG_POSITION = 200;
-    private static final int MOST = 1_000;
-    private static final long FOLLOW_MILLIS = 500;
+    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
+    private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss.SSS", Locale.ROOT);
+    private static final int MAX_EVIDENCE_CHARS = 200;
+    private static final int MAX_LIMIT = 1_000;
+    private static final long POLL_MILLIS = 500;
 
     @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group's switches.")
     private @Nullable String group;
@@ -73,7 +73,7 @@ final class LogCommand extends ArbiterCommand {
             names = "--by",
             paramLabel = "WHO",
             description = "Only what a rule or a person did whose name has this in it: PRIMARY_DEAD, alice.")
-    private @Nullable String by;
+    private @Nullable String actor;
 
     @Option(
             names = "--member",
@@ -91,101 +91,105 @@ final class LogCommand extends ArbiterCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        if (limit < 1 || limit > MOST) {
+        if (limit < 1 || limit > MAX_LIMIT) {
             throw new CliException(ExitCode.USAGE, "--limit: " + limit + " (must be 1 to 1000)");
         }
         if (epoch < 0) {
             throw new CliException(ExitCode.USAGE, "--switch: " + epoch + " (must be an epoch, 1 or more)");
         }
-        String wanted = group;
+        String groupName = group;
         if (follow && (full || epoch > 0)) {
             throw new CliException(ExitCode.USAGE, "--follow prints entries (not with --full or --switch)");
         }
-        if (follow && (until != null || kind != null || by != null || member != null)) {
+        if (follow && (until != null || kind != null || actor != null || member != null)) {
             throw new CliException(
                     ExitCode.USAGE, "--follow prints every entry (not with --until, --kind, --by or --member)");
         }
         String duration = since;
-        long sinceMillis = duration == null ? 0 : System.currentTimeMillis() - Durations.millis("--since", duration);
+        long sinceMillis =
+                duration == null ? 0 : System.currentTimeMillis() - DurationParser.parseMillis("--since", duration);
         if (follow) {
             return follow(client, sinceMillis);
         }
-        if (epoch > 0 && wanted == null) {
+        if (epoch > 0 && groupName == null) {
             throw new CliException(ExitCode.USAGE, "--switch needs a GROUP: every group counts its own epochs");
         }
-        String path = "/v1/log?limit=" + limit + (wanted == null ? "" : "&group=" + segment(wanted))
+        String path = "/v1/log?limit=" + limit + (groupName == null ? "" : "&group=" + urlEncode(groupName))
                 + (epoch > 0 ? "&epoch=" + epoch : "")
                 + (sinceMillis > 0 ? "&since=" + sinceMillis : "")
-                + (until == null ? "" : "&until=" + (System.currentTimeMillis() - Durations.millis("--until", until)))
+                + (until == null
+                        ? ""
+                        : "&until=" + (System.currentTimeMillis() - DurationParser.parseMillis("--until", until)))
                 + parameter("kind", kind)
-                + parameter("by", by)
+                + parameter("by", actor)
                 + parameter("member", member);
-        return show(client, path, LogView.class, this::print);
+        return show(client, path, AuditLogView.class, this::print);
     }
 
     private static String parameter(String name, @Nullable String value) {
-        return value == null ? "" : "&" + name + "=" + segment(value);
+        return value == null ? "" : "&" + name + "=" + urlEncode(value);
     }
 
     /** Prints log entries as they come. If no master can be reached, or there is no leader, it says so once and waits. */
     private int follow(AdminClient client, long sinceMillis) throws CliException {
-        String path =
-                "/v1/log?limit=" + MOST + (group == null ? "" : "&group=" + segment(Objects.requireNonNull(group)));
-        long seen = 0;
-        boolean begun = false;
-        String trouble = "";
+        String path = "/v1/log?limit=" + MAX_LIMIT
+                + (group == null ? "" : "&group=" + urlEncode(Objects.requireNonNull(group)));
+        long lastIndex = 0;
+        boolean started = false;
+        String failure = "";
         while (true) {
             try {
-                String part = begun ? "&after=" + seen : "&since=" + sinceMillis;
-                List<EventView> events = events(client.read(client.get(path + part), LogView.class));
+                String query = started ? "&after=" + lastIndex : "&since=" + sinceMillis;
+                List<EventView> events = events(client.read(client.get(path + query), AuditLogView.class));
                 for (EventView event : events) {
-                    if (begun || sinceMillis > 0) {
+                    if (started || sinceMillis > 0) {
                         printEvent(event);
                     }
-                    seen = Math.max(seen, event.index());
+                    lastIndex = Math.max(lastIndex, event.index());
                 }
-                begun = true;
-                trouble = "";
+                started = true;
+                failure = "";
             } catch (CliException e) {
                 if (e.exitCode() != ExitCode.UNREACHABLE && e.exitCode() != ExitCode.NO_LEADER) {
                     throw e;
                 }
-                if (!trouble.equals(e.getMessage())) {
-                    trouble = String.valueOf(e.getMessage());
-                    hactl().surroundings().err().println("hactl: " + trouble + "; waiting");
+                if (!failure.equals(e.getMessage())) {
+                    failure = String.valueOf(e.getMessage());
+                    hactl().context().err().println("hactl: " + failure + "; waiting");
                 }
             }
             out().flush();
             if (out().checkError()) {
                 return ExitCode.OK; // whoever read it has gone
             }
-            ActCommand.pause(FOLLOW_MILLIS, "nothing is followed any more");
+            MutatingCommand.sleep(POLL_MILLIS, "nothing is followed any more");
         }
     }
 
     /** All events, in the order of the log. */
-    private static List<EventView> events(LogView log) {
+    private static List<EventView> events(AuditLogView log) {
         List<EventView> events = new ArrayList<>(log.events());
-        log.switches().forEach(one -> events.addAll(one.events()));
+        log.switches().forEach(switchView -> events.addAll(switchView.events()));
         events.sort(Comparator.comparingLong(EventView::index));
         return events;
     }
 
     private void printEvent(EventView event) throws CliException {
-        if (hactl().forMachines()) {
-            hactl().print(AdminClient.write(event));
+        if (hactl().isMachineOutput()) {
+            hactl().print(AdminClient.toJson(event));
         } else {
-            out().println(line(event));
+            out().println(formatEvent(event));
         }
     }
 
-    private static String line(EventView event) {
-        return at(event.wallMillis(), DAY) + "  " + (event.group().isEmpty() ? "the fleet" : event.group())
+    private static String formatEvent(EventView event) {
+        return formatTime(event.wallMillis(), DATE_TIME) + "  "
+                + (event.group().isEmpty() ? "the fleet" : event.group())
                 + (event.epoch() > 0 ? "@" + event.epoch() : "") + "  " + event.kind() + "  " + event.text() + "  ("
                 + event.by() + ")";
     }
 
-    private void print(LogView log) throws CliException {
+    private void print(AuditLogView log) throws CliException {
         if (epoch > 0 && log.switches().isEmpty()) {
             throw new CliException(
                     ExitCode.NOT_FOUND,
@@ -194,12 +198,12 @@ final class LogCommand extends ArbiterCommand {
         }
         if (epoch > 0 || full || limit == 1) {
             boolean first = true;
-            for (SwitchView one : log.switches()) {
+            for (SwitchView switchView : log.switches()) {
                 if (!first) {
                     out().println();
                 }
                 first = false;
-                printFull(one);
+                printFull(switchView);
             }
         } else {
             printLines(log);
@@ -207,38 +211,38 @@ final class LogCommand extends ArbiterCommand {
         if (log.more() && limit > 1) {
             out().println("(there are older ones: --limit N)");
         } else if (log.cutWallMillis() > 0 && !log.more()) {
-            out().println("(the log was read back to " + at(log.cutWallMillis(), DAY)
+            out().println("(the log was read back to " + formatTime(log.cutWallMillis(), DATE_TIME)
                     + ": --since DURATION reads further)");
         }
     }
 
-    private void printLines(LogView log) {
+    private void printLines(AuditLogView log) {
         if (log.switches().isEmpty() && log.events().isEmpty()) {
             out().println(
-                            since == null && until == null && kind == null && by == null && member == null
+                            since == null && until == null && kind == null && actor == null && member == null
                                     ? "The switch log is empty."
                                     : "The switch log has nothing of that.");
             return;
         }
         List<List<String>> rows = new ArrayList<>();
-        for (SwitchView one : log.switches()) {
-            List<String> outage = OutageFormat.cells(one.times().outage());
+        for (SwitchView switchView : log.switches()) {
+            List<String> outage = OutageFormat.cells(switchView.times().outage());
             rows.add(List.of(
-                    at(one.times().startedWallMillis(), DAY),
-                    one.group(),
+                    formatTime(switchView.times().startedWallMillis(), DATE_TIME),
+                    switchView.group(),
                     outage.get(0),
                     outage.get(1),
                     outage.get(2),
-                    Long.toString(one.epoch()),
-                    kind(one),
-                    Paint.orDash(one.from()),
-                    Paint.orDash(one.to()),
-                    one.outcome(),
-                    one.names(),
-                    one.origin().by()));
+                    Long.toString(switchView.epoch()),
+                    kind(switchView),
+                    TablePrinter.orDash(switchView.from()),
+                    TablePrinter.orDash(switchView.to()),
+                    switchView.outcome(),
+                    switchView.names(),
+                    switchView.origin().by()));
         }
         if (!rows.isEmpty()) {
-            out().print(hactl().paint()
+            out().print(hactl().printer()
                     .table(
                             List.of(
                                     "TIME",
@@ -258,7 +262,7 @@ final class LogCommand extends ArbiterCommand {
         if (!log.events().isEmpty()) {
             out().println(rows.isEmpty() ? "Events:" : "\nOther events:");
             for (EventView event : log.events()) {
-                out().println("  " + at(event.wallMillis(), DAY) + "  "
+                out().println("  " + formatTime(event.wallMillis(), DATE_TIME) + "  "
                         + (event.group().isEmpty() ? "the fleet" : event.group()) + "  " + event.kind() + "  "
                         + event.text()
                         + "  (" + event.by() + ")");
@@ -266,71 +270,78 @@ final class LogCommand extends ArbiterCommand {
         }
     }
 
-    private void printFull(SwitchView one) {
-        Paint paint = hactl().paint();
-        out().println(paint.bold("Group " + one.group() + ", epoch " + one.epoch() + ": " + kind(one)
-                        + (one.from().isEmpty() ? "" : " from " + one.from())
-                        + (one.to().isEmpty() ? "" : " to " + one.to()))
-                + ": " + paint.state(one.outcome())
-                + (one.names().equals("none") ? "" : ", DNS " + paint.state(one.names())));
-        OutageView outage = one.times().outage();
+    private void printFull(SwitchView switchView) {
+        TablePrinter printer = hactl().printer();
+        out().println(printer.bold(
+                        "Group " + switchView.group() + ", epoch " + switchView.epoch() + ": " + kind(switchView)
+                                + (switchView.from().isEmpty() ? "" : " from " + switchView.from())
+                                + (switchView.to().isEmpty() ? "" : " to " + switchView.to()))
+                + ": " + printer.state(switchView.outcome())
+                + (switchView.names().equals("none") ? "" : ", DNS " + printer.state(switchView.names())));
+        OutageView outage = switchView.times().outage();
         if (outage != null) {
-            out().println("  Outage:  " + describe(outage, one.outcome()));
+            out().println("  Outage:  " + describe(outage, switchView.outcome()));
         }
-        out().println("  By:      " + one.origin().by());
-        out().println("  Why:     " + one.origin().cause()
-                + (one.origin().trigger().isEmpty() ? "" : " (" + one.origin().trigger() + ")"));
-        if (one.safety().dataLossAccepted()) {
-            out().println("  Loss:    " + paint.problem("a person accepted that acknowledged writes may be lost"));
+        out().println("  By:      " + switchView.origin().by());
+        out().println("  Why:     " + switchView.origin().cause()
+                + (switchView.origin().trigger().isEmpty()
+                        ? ""
+                        : " (" + switchView.origin().trigger() + ")"));
+        if (switchView.safety().dataLossAccepted()) {
+            out().println("  Loss:    " + printer.problem("a person accepted that acknowledged writes may be lost"));
         }
-        if (!one.safety().proof().isEmpty()) {
-            out().println("  Proof:   " + one.safety().proof());
+        if (!switchView.safety().proof().isEmpty()) {
+            out().println("  Proof:   " + switchView.safety().proof());
         }
-        if (!one.safety().upTo().isEmpty()) {
-            out().println("  Kept:    " + one.safety().upTo());
+        if (!switchView.safety().upTo().isEmpty()) {
+            out().println("  Kept:    " + switchView.safety().upTo());
         }
-        if (!one.evidence().isEmpty()) {
+        if (!switchView.evidence().isEmpty()) {
             out().println("  Seen when it began:");
-            one.evidence().forEach((member, saw) -> out().println("    " + member + ": " + cut(saw)));
+            switchView
+                    .evidence()
+                    .forEach((member, observation) -> out().println("    " + member + ": " + truncate(observation)));
         }
         out().println("  Steps:");
-        for (EventView event : one.events()) {
-            long since = event.wallMillis() - one.times().startedWallMillis();
-            out().println("    " + at(event.wallMillis(), MOMENT) + "  "
-                    + left((since < 0 ? "" : "+") + since + " ms", 9) + "  "
-                    + right(event.kind(), 16) + "  " + event.text()
+        for (EventView event : switchView.events()) {
+            long offsetMillis = event.wallMillis() - switchView.times().startedWallMillis();
+            out().println("    " + formatTime(event.wallMillis(), TIME) + "  "
+                    + padLeft((offsetMillis < 0 ? "" : "+") + offsetMillis + " ms", 9) + "  "
+                    + padRight(event.kind(), 16) + "  " + event.text()
                     + (event.by().equals("arbiter")
-                                    || event.by().equals(one.origin().by())
+                                    || event.by().equals(switchView.origin().by())
                             ? ""
                             : "  (" + event.by() + ")"));
             // The event's message quotes a hook's output, but only the end of a long one.
             if (!Boolean.parseBoolean(event.details().get("output_quoted"))) {
                 event.details().getOrDefault("output", "").lines().forEach(line -> out().println("      | " + line));
             }
-            Map<String, String> later = new TreeMap<>();
+            Map<String, String> observations = new TreeMap<>();
             event.details().forEach((name, value) -> {
                 if (name.startsWith("saw_") && !event.kind().equals("switch-started")) {
-                    later.put(name.substring("saw_".length()), value);
+                    observations.put(name.substring("saw_".length()), value);
                 }
             });
-            later.forEach((member, saw) -> out().println("      saw " + member + ": " + cut(saw)));
+            observations.forEach(
+                    (member, observation) -> out().println("      saw " + member + ": " + truncate(observation)));
         }
-        if (!one.times().phasesMillis().isEmpty()) {
+        if (!switchView.times().phasesMillis().isEmpty()) {
             out().println("  Measured by the leader:");
-            one.times()
+            switchView
+                    .times()
                     .phasesMillis()
-                    .forEach((phase, millis) -> out().println("    " + right(phase, 20) + "  "
-                            + left(String.format(Locale.ROOT, "%.1f ms", millis), 12)));
+                    .forEach((phase, millis) -> out().println("    " + padRight(phase, 20) + "  "
+                            + padLeft(String.format(Locale.ROOT, "%.1f ms", millis), 12)));
         }
     }
 
-    private static String kind(SwitchView one) {
-        return one.kind() + (one.origin().drill() ? " (drill)" : "");
+    private static String kind(SwitchView switchView) {
+        return switchView.kind() + (switchView.origin().drill() ? " (drill)" : "");
     }
 
     private static String describe(OutageView outage, String outcome) {
         if (outage.totalMillis() == null) {
-            return "no writes since " + at(outage.startedAtMillis(), MOMENT)
+            return "no writes since " + formatTime(outage.startedAtMillis(), TIME)
                     + (outage.lowerBound() ? " or earlier" : "")
                     + (outcome.equals("superseded") ? "; a later switch continues this outage" : "");
         }
@@ -338,24 +349,26 @@ final class LogCommand extends ArbiterCommand {
         return OutageFormat.summary(outage)
                 + (dnsDelay == null || dnsDelay == 0
                         ? ""
-                        : "; DNS was confirmed " + Paint.duration(dnsDelay) + " later");
+                        : "; DNS was confirmed " + TablePrinter.duration(dnsDelay) + " later");
     }
 
-    private static String cut(String evidence) {
-        return evidence.length() <= LONG_POSITION
+    private static String truncate(String evidence) {
+        return evidence.length() <= MAX_EVIDENCE_CHARS
                 ? evidence
-                : evidence.substring(0, LONG_POSITION) + "... (-o json has all)";
+                : evidence.substring(0, MAX_EVIDENCE_CHARS) + "... (-o json has all)";
     }
 
-    private static String left(String text, int width) {
+    private static String padLeft(String text, int width) {
         return " ".repeat(Math.max(0, width - text.length())) + text;
     }
 
-    private static String right(String text, int width) {
+    private static String padRight(String text, int width) {
         return text + " ".repeat(Math.max(0, width - text.length()));
     }
 
-    private static String at(long wallMillis, DateTimeFormatter format) {
-        return Instant.ofEpochMilli(wallMillis).atZone(ZoneId.systemDefault()).format(format);
+    private static String formatTime(long timestampMillis, DateTimeFormatter format) {
+        return Instant.ofEpochMilli(timestampMillis)
+                .atZone(ZoneId.systemDefault())
+                .format(format);
     }
 }

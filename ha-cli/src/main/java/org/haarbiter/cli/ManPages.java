@@ -33,7 +33,7 @@ public final class ManPages {
         Path directory = Path.of(arguments[0]);
         Path man = Files.createDirectories(directory.resolve("man"));
         for (Map.Entry<String, String> page :
-                all(arguments[1], arguments[2].substring(0, 10)).entrySet()) {
+                generate(arguments[1], arguments[2].substring(0, 10)).entrySet()) {
             try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(man.resolve(page.getKey() + ".1.gz")))) {
                 out.write(page.getValue().getBytes(StandardCharsets.UTF_8));
             }
@@ -43,7 +43,7 @@ public final class ManPages {
     }
 
     private static Hactl root() {
-        return new Hactl(new Surroundings(
+        return new Hactl(new CliEnvironment(
                 Map.of(),
                 List.of(),
                 "",
@@ -54,56 +54,59 @@ public final class ManPages {
     }
 
     /** The pages by name, in roff. */
-    static Map<String, String> all(String version, String date) {
+    static Map<String, String> generate(String version, String date) {
         Map<String, String> pages = new TreeMap<>();
-        add(root().commandLine().getCommandSpec(), "hactl", version, date, pages);
+        addPage(root().commandLine().getCommandSpec(), "hactl", version, date, pages);
         return pages;
     }
 
-    private static void add(CommandSpec spec, String words, String version, String date, Map<String, String> pages) {
-        String name = words.replace(' ', '-');
+    private static void addPage(
+            CommandSpec spec, String commandPath, String version, String date, Map<String, String> pages) {
+        String name = commandPath.replace(' ', '-');
         StringBuilder page = new StringBuilder();
-        page.append(".TH \"").append(text(name.toUpperCase(Locale.ROOT))).append("\" 1 \"");
+        page.append(".TH \"").append(escape(name.toUpperCase(Locale.ROOT))).append("\" 1 \"");
         page.append(date).append("\" \"HA Arbiter ").append(version).append("\" \"HA Arbiter\"\n");
         String[] description = spec.usageMessage().description();
-        String whole = String.join(" ", description);
-        page.append(".SH NAME\n").append(text(name)).append(" \\- ").append(text(firstSentence(whole)));
-        page.append("\n.SH SYNOPSIS\n.B ").append(text(words)).append('\n');
+        String fullDescription = String.join(" ", description);
+        page.append(".SH NAME\n").append(escape(name)).append(" \\- ").append(escape(firstSentence(fullDescription)));
+        page.append("\n.SH SYNOPSIS\n.B ").append(escape(commandPath)).append('\n');
         List<String> synopsis = new ArrayList<>();
         for (PositionalParamSpec parameter : spec.positionalParameters()) {
             synopsis.add(parameter.required() ? parameter.paramLabel() : "[" + parameter.paramLabel() + "]");
         }
         synopsis.add(spec.subcommands().isEmpty() ? "[OPTIONS]" : "COMMAND [OPTIONS]");
-        page.append(text(String.join(" ", synopsis)))
+        page.append(escape(String.join(" ", synopsis)))
                 .append("\n.SH DESCRIPTION\n")
-                .append(text(whole))
+                .append(escape(fullDescription))
                 .append('\n');
         if (!spec.positionalParameters().isEmpty()) {
             page.append(".SH ARGUMENTS\n");
             for (PositionalParamSpec parameter : spec.positionalParameters()) {
-                item(page, parameter.paramLabel(), parameter.description());
+                appendItem(page, parameter.paramLabel(), parameter.description());
             }
         }
         if (!spec.subcommands().isEmpty()) {
             page.append(".SH COMMANDS\n");
             spec.subcommands()
-                    .forEach((word, command) -> item(
+                    .forEach((subcommand, command) -> appendItem(
                             page,
-                            words + " " + word,
+                            commandPath + " " + subcommand,
                             command.getCommandSpec().usageMessage().description()));
         }
         page.append(".SH OPTIONS\n");
         for (OptionSpec option : spec.options()) {
-            item(
+            appendItem(
                     page,
                     String.join(", ", option.names()) + (option.arity().max() == 0 ? "" : " " + option.paramLabel()),
                     option.description());
         }
         if (spec.parent() == null) {
             page.append(".SH EXIT STATUS\n");
-            spec.usageMessage().exitCodeList().forEach((code, meaning) -> item(page, code, new String[] {meaning}));
+            spec.usageMessage()
+                    .exitCodeList()
+                    .forEach((code, explanation) -> appendItem(page, code, new String[] {explanation}));
             page.append(".SH FILES\n");
-            item(page, "~/.config/ha-arbiter/hactl.yaml, /etc/ha-arbiter/hactl.yaml", new String[] {
+            appendItem(page, "~/.config/ha-arbiter/hactl.yaml, /etc/ha-arbiter/hactl.yaml", new String[] {
                 "Where the masters are, and who one is; the first that exists counts."
             });
         }
@@ -112,14 +115,15 @@ public final class ManPages {
                 .append('\n');
         pages.put(name, page.toString());
         spec.subcommands()
-                .forEach((word, command) -> add(command.getCommandSpec(), words + " " + word, version, date, pages));
+                .forEach((subcommand, command) ->
+                        addPage(command.getCommandSpec(), commandPath + " " + subcommand, version, date, pages));
     }
 
-    private static void item(StringBuilder page, String head, String[] meaning) {
+    private static void appendItem(StringBuilder page, String term, String[] description) {
         page.append(".TP\n.B ")
-                .append(text(head))
+                .append(escape(term))
                 .append('\n')
-                .append(text(String.join(" ", meaning)))
+                .append(escape(String.join(" ", description)))
                 .append('\n');
     }
 
@@ -133,7 +137,7 @@ public final class ManPages {
      * Escapes text for roff. There a backslash begins an escape, and a dot or an apostrophe at a line's start begins a request. A
      * plain minus would be set as a hyphen.
      */
-    private static String text(String plain) {
+    private static String escape(String plain) {
         String escaped = plain.replace("\\", "\\e").replace("-", "\\-").replace("\n", " ");
         return escaped.startsWith(".") || escaped.startsWith("'") ? "\\&" + escaped : escaped;
     }

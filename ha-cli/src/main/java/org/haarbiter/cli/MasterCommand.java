@@ -2,10 +2,10 @@ package org.haarbiter.cli;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.MasterView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.MasterView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.model.HostPort;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
             MasterCommand.Remove.class,
             MasterCommand.TransferLeader.class
         })
-final class MasterCommand extends CommandOfCommands {
+final class MasterCommand extends ParentCommand {
 
     MasterCommand() {
         super("which one? hactl master list, add, remove or transfer-leader");
@@ -33,28 +33,28 @@ final class MasterCommand extends CommandOfCommands {
         }
 
         private void print(MastersView view) {
-            Paint paint = hactl().paint();
+            TablePrinter printer = hactl().printer();
             new ProblemPrinter(hactl()).print(view.problems());
             List<List<String>> rows = new ArrayList<>();
             for (MasterView master : view.masters()) {
                 rows.add(List.of(
                         master.name(),
                         master.state(),
-                        Paint.orDash(master.raft()),
-                        Paint.orDash(master.agents()),
-                        Paint.orDash(master.admin()),
-                        Paint.orDash(master.detail())));
+                        TablePrinter.orDash(master.raft()),
+                        TablePrinter.orDash(master.agents()),
+                        TablePrinter.orDash(master.admin()),
+                        TablePrinter.orDash(master.detail())));
             }
-            out().print(paint.table(List.of("MASTER", "STATE", "RAFT", "AGENTS", "ADMIN", "DETAIL"), rows));
+            out().print(printer.table(List.of("MASTER", "STATE", "RAFT", "AGENTS", "ADMIN", "DETAIL"), rows));
         }
     }
 
     /** Finds a voting member by its name or its Raft address; returns the address. */
-    private static String known(AdminClient client, String master) throws CliException {
+    private static String resolveRaftAddress(AdminClient client, String master) throws CliException {
         MastersView view = client.read(client.get("/v1/masters"), MastersView.class);
-        for (MasterView one : view.masters()) {
-            if (one.name().equals(master) || one.raft().equals(master)) {
-                return one.raft();
+        for (MasterView candidate : view.masters()) {
+            if (candidate.name().equals(master) || candidate.raft().equals(master)) {
+                return candidate.raft();
             }
         }
         throw new CliException(
@@ -71,24 +71,24 @@ final class MasterCommand extends CommandOfCommands {
     @Command(
             name = "add",
             description = "Adds a master that already runs with 'join: true' and an empty data directory.")
-    static final class Add extends ActCommand {
+    static final class Add extends MutatingCommand {
         @Parameters(paramLabel = "HOST:PORT", description = "Its Raft address.")
         private String master = "";
 
         @Override
         int run(AdminClient client) throws CliException {
             try {
-                Endpoint.parse(master);
+                HostPort.parse(master);
             } catch (IllegalArgumentException e) {
                 throw new CliException(ExitCode.USAGE, "HOST:PORT: " + e.getMessage());
             }
-            send(client, new Act.AddMaster(master, user(), why()));
+            send(client, new AdminCommand.AddMaster(master, user(), reason()));
             return ExitCode.OK;
         }
     }
 
     @Command(name = "remove", description = "Removes a master from the quorum; it may be the leader or dead.")
-    static final class Remove extends ActCommand {
+    static final class Remove extends MutatingCommand {
         @Parameters(paramLabel = "MASTER", description = "Its name or its Raft address.")
         private String master = "";
 
@@ -100,12 +100,12 @@ final class MasterCommand extends CommandOfCommands {
         @Override
         int run(AdminClient client) throws CliException {
             checkReason();
-            String raft = known(client, master);
+            String raftAddress = resolveRaftAddress(client, master);
             if (!yes) {
                 confirm("The quorum bears one loss less without " + master + ".", master);
             }
-            send(client, new Act.RemoveMaster(raft, user(), why()));
-            if (client.encrypted() && !hactl().forMachines()) {
+            send(client, new AdminCommand.RemoveMaster(raftAddress, user(), reason()));
+            if (client.isEncrypted() && !hactl().isMachineOutput()) {
                 out().println("Next: stop " + master
                         + ", and lock out its certificate, which still is a master's: on the other"
                         + " masters and all agents");
@@ -117,14 +117,14 @@ final class MasterCommand extends CommandOfCommands {
     }
 
     @Command(name = "transfer-leader", description = "Hands the leadership to another master.")
-    static final class TransferLeader extends ActCommand {
+    static final class TransferLeader extends MutatingCommand {
         @Parameters(paramLabel = "MASTER", description = "Its name or its Raft address.")
         private String master = "";
 
         @Override
         int run(AdminClient client) throws CliException {
             checkReason();
-            send(client, new Act.TransferLeader(known(client, master), user(), why()));
+            send(client, new AdminCommand.TransferLeader(resolveRaftAddress(client, master), user(), reason()));
             return ExitCode.OK;
         }
     }

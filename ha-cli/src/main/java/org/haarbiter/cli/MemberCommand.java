@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -9,7 +9,7 @@ import picocli.CommandLine.Parameters;
         name = "member",
         description = "Removes a member from its group, or confirms members' new addresses.",
         subcommands = {MemberCommand.Remove.class, ConfirmAddressCommand.class})
-final class MemberCommand extends CommandOfCommands {
+final class MemberCommand extends ParentCommand {
 
     MemberCommand() {
         super(
@@ -22,7 +22,7 @@ final class MemberCommand extends CommandOfCommands {
                 "Removes a replica that is gone for good: it leaves hactl status, alerts and the DNS, and no switch waits for it. Stop its"
                         + " server and its agent first: as long as the agent reports, it would join again. Asks first."
             })
-    static final class Remove extends ActCommand {
+    static final class Remove extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
@@ -40,7 +40,7 @@ final class MemberCommand extends CommandOfCommands {
             if (!yes) {
                 confirm("This forgets " + member + " as a member of " + group + ".", member);
             }
-            send(client, new Act.RemoveMember(group, member, user(), why()));
+            send(client, new AdminCommand.RemoveMember(group, member, user(), reason()));
             return ExitCode.OK;
         }
     }

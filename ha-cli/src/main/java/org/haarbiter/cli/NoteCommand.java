@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -8,7 +8,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "note",
         description = "Writes the reason into the switch log, for the post-mortem. It changes nothing else.")
-final class NoteCommand extends ActCommand {
+final class NoteCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
@@ -20,7 +20,7 @@ final class NoteCommand extends ActCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        send(client, new Act.Note(group, epoch, user(), why()));
+        send(client, new AdminCommand.Note(group, epoch, user(), reason()));
         return ExitCode.OK;
     }
 }

@@ -1,7 +1,7 @@
 package org.haarbiter.cli;
 
 import java.util.List;
-import org.haarbiter.admin.OutageView;
+import org.haarbiter.common.api.OutageView;
 import org.jspecify.annotations.Nullable;
 
 /** Formats the time without writes in the same way for all commands. */
@@ -30,6 +30,6 @@ final class OutageFormat {
 
     /** A duration, marked if it is a lower bound; a dash for null. */
     static String duration(@Nullable Long millis, boolean lowerBound) {
-        return millis == null ? "-" : (lowerBound ? "at least " : "") + Paint.duration(millis);
+        return millis == null ? "-" : (lowerBound ? "at least " : "") + TablePrinter.duration(millis);
     }
 }

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -11,9 +11,9 @@ import picocli.CommandLine.Option;
         description = {
             "Stops everything automatic, for a group, a site or the whole fleet. Commands still work. Given again it changes reason and end."
         })
-final class PauseCommand extends ActCommand {
+final class PauseCommand extends MutatingCommand {
     @ArgGroup(multiplicity = "1")
-    private @Nullable PauseScope which;
+    private @Nullable PauseScope scope;
 
     @Option(
             names = "--for",
@@ -23,13 +23,13 @@ final class PauseCommand extends ActCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String given = duration;
-        long forMillis = given == null ? 0 : Durations.millis("--for", given);
-        if (given != null && forMillis == 0) {
-            throw new CliException(ExitCode.USAGE, "--for: '" + given + "' (must be longer than nothing)");
+        String durationText = duration;
+        long durationMillis = durationText == null ? 0 : DurationParser.parseMillis("--for", durationText);
+        if (durationText != null && durationMillis == 0) {
+            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be longer than nothing)");
         }
-        PauseScope.Named what = PauseScope.named(which, client);
-        send(client, new Act.Pause(what.group(), what.site(), forMillis, user(), why()));
+        PauseScope.Target target = PauseScope.resolve(scope, client);
+        send(client, new AdminCommand.Pause(target.group(), target.site(), durationMillis, user(), reason()));
         return ExitCode.OK;
     }
 }

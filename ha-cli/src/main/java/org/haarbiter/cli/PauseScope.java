@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.SiteChange;
+import org.haarbiter.common.api.SiteSpec;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -14,7 +14,7 @@ final class PauseScope {
      * @param group null if the scope isn't a group
      * @param site null if the scope isn't a site
      */
-    record Named(@Nullable String group, @Nullable SiteChange site) {}
+    record Target(@Nullable String group, @Nullable SiteSpec site) {}
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private @Nullable String group;
@@ -26,18 +26,18 @@ final class PauseScope {
     private boolean fleet;
 
     /** The scope that was given; a group must be known to the masters. */
-    static Named named(@Nullable PauseScope which, AdminClient client) throws CliException {
-        if (which == null || which.fleet) {
-            return new Named(null, null);
+    static Target resolve(@Nullable PauseScope scope, AdminClient client) throws CliException {
+        if (scope == null || scope.fleet) {
+            return new Target(null, null);
         }
-        if (which.site != null) {
-            if (which.site.isBlank()) {
+        if (scope.site != null) {
+            if (scope.site.isBlank()) {
                 throw new CliException(ExitCode.USAGE, "--site: empty (must name a data centre)");
             }
-            return new Named(null, new SiteChange(which.site, 0));
+            return new Target(null, new SiteSpec(scope.site, 0));
         }
-        String name = which.group == null ? "" : which.group;
-        client.get("/v1/groups/" + ArbiterCommand.segment(name));
-        return new Named(name, null);
+        String name = scope.group == null ? "" : scope.group;
+        client.get("/v1/groups/" + ArbiterCommand.urlEncode(name));
+        return new Target(name, null);
     }
 }

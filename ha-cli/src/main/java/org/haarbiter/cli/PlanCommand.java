@@ -2,7 +2,7 @@ package org.haarbiter.cli;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.admin.PlanView;
+import org.haarbiter.common.api.PlanView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -31,41 +31,41 @@ final class PlanCommand extends ArbiterCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String body = client.get("/v1/groups/" + segment(group) + "/plan?kind=" + (failover ? "failover" : "switchover")
-                + (to.isEmpty() ? "" : "&to=" + segment(to)));
+        String body = client.get("/v1/groups/" + urlEncode(group) + "/plan?kind="
+                + (failover ? "failover" : "switchover") + (to.isEmpty() ? "" : "&to=" + urlEncode(to)));
         PlanView plan = client.read(body, PlanView.class);
-        if (hactl().forMachines()) {
+        if (hactl().isMachineOutput()) {
             hactl().print(body);
         } else {
             print(plan);
         }
-        return plan.accepted() ? ExitCode.OK : ExitCode.REFUSED;
+        return plan.accepted() ? ExitCode.OK : ExitCode.REJECTED;
     }
 
     private void print(PlanView plan) {
-        Paint paint = hactl().paint();
-        out().println(paint.bold("Group " + plan.group() + ", epoch " + plan.epoch() + ": " + plan.kind() + " from "
+        TablePrinter printer = hactl().printer();
+        out().println(printer.bold("Group " + plan.group() + ", epoch " + plan.epoch() + ": " + plan.kind() + " from "
                         + plan.primary() + (plan.to().isEmpty() ? "" : " to " + plan.to()))
-                + (plan.accepted() ? "" : ": " + paint.problem("refused: " + plan.sentence())));
+                + (plan.accepted() ? "" : ": " + printer.problem("refused: " + plan.sentence())));
         if (plan.accepted()) {
             out().println("  Lost:     " + plan.loss());
             out().println("  Expected: " + plan.outage().expectation());
-            for (PlanView.NameChange name : plan.names()) {
+            for (PlanView.DnsChange name : plan.names()) {
                 out().println("  DNS:      " + name.name() + ": " + addresses(name.before()) + " -> "
                         + addresses(name.after()));
             }
         }
         List<List<String>> rows = new ArrayList<>();
-        for (PlanView.Candidate one : plan.candidates()) {
+        for (PlanView.Candidate candidate : plan.candidates()) {
             rows.add(List.of(
-                    one.member(),
-                    one.site(),
-                    one.address(),
-                    one.able() ? one.electable() ? "yes" : "with --to" : "no",
-                    one.lacks() < 0 ? "?" : Long.toString(one.lacks()),
-                    one.refusal().isEmpty() ? "-" : one.refusal()));
+                    candidate.member(),
+                    candidate.site(),
+                    candidate.address(),
+                    candidate.able() ? candidate.electable() ? "yes" : "with --to" : "no",
+                    candidate.lacks() < 0 ? "?" : Long.toString(candidate.lacks()),
+                    candidate.refusal().isEmpty() ? "-" : candidate.refusal()));
         }
-        out().print(paint.table(List.of("CANDIDATE", "SITE", "ADDRESS", "CAN", "LACKS", "WHY NOT"), rows));
+        out().print(printer.table(List.of("CANDIDATE", "SITE", "ADDRESS", "CAN", "LACKS", "WHY NOT"), rows));
     }
 
     private static String addresses(List<String> addresses) {

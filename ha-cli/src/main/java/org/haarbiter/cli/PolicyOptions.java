@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.PolicyChange;
+import org.haarbiter.common.api.PolicyPatch;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -36,7 +36,7 @@ final class PolicyOptions {
                         + " the account of all. degrade: they go on, and no switch is automatic until one is back."
                         + " block: they wait in any case."
             })
-    private @Nullable String onNoAcknowledger;
+    private @Nullable String onNoSyncReplica;
 
     @Option(
             names = "--priority",
@@ -54,7 +54,7 @@ final class PolicyOptions {
             })
     private @Nullable String drills;
 
-    PolicyChange change() {
-        return new PolicyChange(durability, maxLagMillis, maxLagTransactions, onNoAcknowledger, priority, drills);
+    PolicyPatch toPatch() {
+        return new PolicyPatch(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills);
     }
 }

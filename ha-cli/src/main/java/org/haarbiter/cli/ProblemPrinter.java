@@ -5,22 +5,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.model.Problem;
 
 /** Prints problems in the same form for every command: worst first, each with its remedy on a second line. */
 final class ProblemPrinter {
     private final PrintWriter out;
-    private final Paint paint;
+    private final TablePrinter printer;
 
     ProblemPrinter(Hactl hactl) {
-        out = hactl.surroundings().out();
-        paint = hactl.paint();
+        out = hactl.context().out();
+        printer = hactl.printer();
     }
 
     /** Prefixes each subject with the name of its group or arbiter cluster, for a list that covers several of them. */
     static List<Problem> within(String owner, List<Problem> problems) {
         return problems.stream()
-                .map(problem -> problem.about(
+                .map(problem -> problem.withSubject(
                         problem.subject().isEmpty() || problem.subject().equals(owner)
                                 ? owner
                                 : owner + "/" + problem.subject()))
@@ -46,7 +46,7 @@ final class ProblemPrinter {
             return;
         }
         List<Problem> sorted = problems.stream().sorted(Problem.WORST_FIRST).toList();
-        out.println(paint.bold("PROBLEMS"));
+        out.println(printer.bold("PROBLEMS"));
         sorted.stream().limit(limit).forEach(this::printOne);
         if (sorted.size() > limit) {
             Map<String, Long> counts = sorted.stream()
@@ -63,8 +63,8 @@ final class ProblemPrinter {
     }
 
     private void printOne(Problem problem) {
-        out.println("  " + paint.state(problem.severity().word()) + " "
-                + paint.bold(problem.code().name())
+        out.println("  " + printer.state(problem.severity().label()) + " "
+                + printer.bold(problem.code().name())
                 + (problem.subject().isEmpty() ? "" : " " + problem.subject()) + ": " + oneLine(problem.message()));
         if (!problem.remedy().isEmpty()) {
             out.println("      " + oneLine(problem.remedy()));

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -11,7 +11,7 @@ import picocli.CommandLine.Parameters;
             "Makes a member the primary: a planned switch that loses nothing where the present primary is well, a failover"
                     + " to it otherwise. In a group that isn't adopted it says which member is the primary."
         })
-final class PromoteCommand extends SwitchCommand {
+final class PromoteCommand extends GroupSwitchCommand {
 
     @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
     private String member = "";
@@ -32,10 +32,10 @@ final class PromoteCommand extends SwitchCommand {
         if (acceptDataLoss && !yes) {
             confirm("--accept-data-loss: writes that clients saw acknowledged may be lost for good.", group());
         }
-        return perform(
+        return runSwitch(
                 client,
                 member,
-                new Act.Promote(group(), member, acceptDataLoss, 0, user(), why()),
+                new AdminCommand.Promote(group(), member, acceptDataLoss, 0, user(), reason()),
                 (before, primary) -> primary.equals(member));
     }
 }

@@ -1,8 +1,8 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.MemberView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -13,8 +13,8 @@ import picocli.CommandLine.Parameters;
             "Replaces all data of a member that is away by a copy of another's, and lets it follow. What only it holds is saved"
                     + " to a file beside its agent first. Asks first."
         })
-final class RebuildCommand extends ActCommand {
-    private static final long LOOK_MILLIS = 500;
+final class RebuildCommand extends MutatingCommand {
+    private static final long POLL_MILLIS = 500;
 
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
@@ -46,50 +46,50 @@ final class RebuildCommand extends ActCommand {
             paramLabel = "SECONDS",
             defaultValue = "86400",
             description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
-    private int waitLimitSeconds;
+    private int waitTimeoutSeconds;
 
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
-        if (waitLimitSeconds < 1 || waitLimitSeconds > 604_800) {
+        if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 604_800) {
             throw new CliException(
-                    ExitCode.USAGE, "--wait-limit: " + waitLimitSeconds + " (must be 1 to 604800 seconds)");
+                    ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
         }
         if (!yes) {
             confirm("All data of " + member + " is replaced by a copy.", member);
         }
-        send(client, new Act.Rebuild(group, member, donor, 0, user(), why()));
-        return wait ? follow(client) : ExitCode.OK;
+        send(client, new AdminCommand.Rebuild(group, member, donor, 0, user(), reason()));
+        return wait ? awaitCompletion(client) : ExitCode.OK;
     }
 
-    private int follow(AdminClient client) throws CliException {
-        long deadline = System.nanoTime() + waitLimitSeconds * 1_000_000_000L;
-        String said = "";
+    private int awaitCompletion(AdminClient client) throws CliException {
+        long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
+        String lastProgress = "";
         while (true) {
-            GroupView view = client.read(client.get("/v1/groups/" + segment(group)), GroupView.class);
-            MemberView now = view.members().stream()
+            GroupView view = client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class);
+            MemberView memberView = view.members().stream()
                     .filter(m -> m.name().equals(member))
                     .findFirst()
                     .orElseThrow(() -> new CliException(
                             ExitCode.NOT_FOUND, "no member '" + member + "' in group '" + group + "' any more"));
-            if (now.role().equals("replica")) {
-                if (!hactl().forMachines()) {
+            if (memberView.role().equals("replica")) {
+                if (!hactl().isMachineOutput()) {
                     out().println(member + " follows " + view.primary());
                 }
                 return ExitCode.OK;
             }
-            String progress = ProblemPrinter.inline(now.problems());
-            if (!hactl().forMachines() && !progress.equals(said)) {
+            String progress = ProblemPrinter.inline(memberView.problems());
+            if (!hactl().isMachineOutput() && !progress.equals(lastProgress)) {
                 out().println("  " + progress);
-                said = progress;
+                lastProgress = progress;
             }
             if (System.nanoTime() - deadline >= 0) {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
-                        member + " doesn't follow yet after " + waitLimitSeconds + " s: " + progress + " (hactl why "
+                        member + " doesn't follow yet after " + waitTimeoutSeconds + " s: " + progress + " (hactl why "
                                 + group + ")");
             }
-            pause(LOOK_MILLIS, "the rebuild goes on (hactl group show " + group + ")");
+            sleep(POLL_MILLIS, "the rebuild goes on (hactl group show " + group + ")");
         }
     }
 }

@@ -3,19 +3,19 @@ package org.haarbiter.cli;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.SiteChange;
-import org.haarbiter.admin.SiteView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.SiteSpec;
+import org.haarbiter.common.api.SiteView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** Has the leader move all groups of a site, and shows the progress. */
 abstract class RelocationCommand extends ArbiterCommand {
-    private static final long LOOK_MILLIS = 300;
+    private static final long POLL_MILLIS = 300;
 
     /** The number of polls after which blocked groups count as stuck: their problem won't pass by itself in a moment. */
-    private static final int STUCK_LOOKS = 10;
+    private static final int STUCK_POLLS = 10;
 
     @Parameters(paramLabel = "SITE", description = "The data centre, as the agents' settings call it.")
     private String site = "";
@@ -60,24 +60,24 @@ abstract class RelocationCommand extends ArbiterCommand {
             paramLabel = "SECONDS",
             defaultValue = "3600",
             description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
-    private int waitLimitSeconds;
+    private int waitTimeoutSeconds;
 
     /** True once Ctrl-C was pressed; the shutdown hook reports that. */
     private volatile boolean interrupted;
 
     /** Builds an act about a data centre from its parts. */
-    interface Kind {
-        Act of(SiteChange site, String by, String reason);
+    interface CommandFactory {
+        AdminCommand create(SiteSpec site, String actor, String reason);
     }
 
     /** The act that moves the groups. */
-    abstract Kind kind();
+    abstract CommandFactory commandFactory();
 
     /** The state of a group that has been moved. */
-    abstract String after();
+    abstract String targetState();
 
     /** The question that the operator must confirm before the move begins. */
-    abstract String question(SiteView view, long movable);
+    abstract String confirmationPrompt(SiteView view, long movable);
 
     final String site() {
         return site;
@@ -85,30 +85,30 @@ abstract class RelocationCommand extends ArbiterCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        if (waitLimitSeconds < 1 || waitLimitSeconds > 604_800) {
+        if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 604_800) {
             throw new CliException(
-                    ExitCode.USAGE, "--wait-limit: " + waitLimitSeconds + " (must be 1 to 604800 seconds)");
+                    ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
         }
         if (dryRun) {
             return show(client, path(), SiteView.class, this::print);
         }
         if (stop) {
-            send(client, Act.StopEvacuation::new);
+            send(client, AdminCommand.StopEvacuation::new);
             return ExitCode.OK;
         }
         checkReason();
-        SiteView view = look(client);
-        if (!hactl().forMachines()) {
+        SiteView view = fetchSite(client);
+        if (!hactl().isMachineOutput()) {
             print(view);
         }
         if (!yes) {
-            long movable = waiting(view).stream()
+            long movable = pendingMoves(view).stream()
                     .filter(move -> move.problem().isEmpty())
                     .count();
-            confirm(question(view, movable), site);
+            confirm(confirmationPrompt(view, movable), site);
         }
-        send(client, kind());
-        return wait ? follow(client, waiting(view)) : ExitCode.OK;
+        send(client, commandFactory());
+        return wait ? awaitCompletion(client, pendingMoves(view)) : ExitCode.OK;
     }
 
     private void checkReason() throws CliException {
@@ -118,52 +118,52 @@ abstract class RelocationCommand extends ArbiterCommand {
     }
 
     private String path() {
-        return "/v1/sites/" + segment(site);
+        return "/v1/sites/" + urlEncode(site);
     }
 
-    private SiteView look(AdminClient client) throws CliException {
+    private SiteView fetchSite(AdminClient client) throws CliException {
         return client.read(client.get(path()), SiteView.class);
     }
 
-    private List<SiteView.GroupMove> waiting(SiteView view) {
+    private List<SiteView.GroupMove> pendingMoves(SiteView view) {
         return view.groups().stream()
-                .filter(move -> !move.state().equals(after()))
+                .filter(move -> !move.state().equals(targetState()))
                 .toList();
     }
 
     /** Sends the act, and prints the masters' answer. */
-    final void send(AdminClient client, Kind kind) throws CliException {
+    final void send(AdminClient client, CommandFactory factory) throws CliException {
         checkReason();
-        String why = reason == null ? "" : reason.strip();
-        Judged judged = judge(
+        String reasonText = reason == null ? "" : reason.strip();
+        CommandResponse response = submit(
                 client,
-                kind.of(new SiteChange(site, parallel), hactl().surroundings().user(), why));
-        if (!judged.result().accepted()) {
+                factory.create(new SiteSpec(site, parallel), hactl().context().user(), reasonText));
+        if (!response.result().accepted()) {
             throw new CliException(
-                    ExitCode.REFUSED, "refused: " + judged.result().sentence(), judged.body());
+                    ExitCode.REJECTED, "refused: " + response.result().sentence(), response.body());
         }
-        if (hactl().forMachines()) {
-            hactl().print(judged.body());
+        if (hactl().isMachineOutput()) {
+            hactl().print(response.body());
         } else {
-            out().println(judged.result().sentence());
+            out().println(response.result().sentence());
         }
         out().flush();
     }
 
     private void print(SiteView view) {
         List<List<String>> rows = new ArrayList<>();
-        for (SiteView.GroupMove move : waiting(view)) {
+        for (SiteView.GroupMove move : pendingMoves(view)) {
             rows.add(List.of(
                     move.group(),
                     Integer.toString(move.priority()),
                     move.primary(),
-                    Paint.orDash(move.to()),
-                    Paint.orDash(move.problem())));
+                    TablePrinter.orDash(move.to()),
+                    TablePrinter.orDash(move.problem())));
         }
         out().println(
                         rows.isEmpty()
                                 ? "no group has to be moved"
-                                : hactl().paint()
+                                : hactl().printer()
                                         .table(
                                                 List.of("GROUP", "PRIORITY", "PRIMARY", "GOES TO", "CAN'T BE MOVED"),
                                                 rows)
@@ -171,11 +171,11 @@ abstract class RelocationCommand extends ArbiterCommand {
     }
 
     /** Shows the progress until all groups are moved, or the remaining groups can't be. */
-    private int follow(AdminClient client, List<SiteView.GroupMove> wanted) throws CliException {
+    private int awaitCompletion(AdminClient client, List<SiteView.GroupMove> planned) throws CliException {
         Thread onInterrupt = new Thread(this::stopMoving, "interrupted");
         Runtime.getRuntime().addShutdownHook(onInterrupt);
         try {
-            return follow(client, wanted, System.nanoTime() + waitLimitSeconds * 1_000_000_000L);
+            return awaitCompletion(client, planned, System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L);
         } finally {
             if (!interrupted) {
                 Runtime.getRuntime().removeShutdownHook(onInterrupt);
@@ -186,60 +186,62 @@ abstract class RelocationCommand extends ArbiterCommand {
     /** Asks the masters to stop moving groups. Runs in the shutdown hook, when a signal ends the JVM. */
     private void stopMoving() {
         interrupted = true;
-        Surroundings surroundings = hactl().surroundings();
+        CliEnvironment context = hactl().context();
         try {
-            Judged judged = judge(
+            CommandResponse response = submit(
                     hactl().client(),
-                    new Act.StopEvacuation(new SiteChange(site, 0), surroundings.user(), "interrupted"));
-            surroundings.err().println("hactl: interrupted: " + judged.result().sentence());
+                    new AdminCommand.StopEvacuation(new SiteSpec(site, 0), context.user(), "interrupted"));
+            context.err().println("hactl: interrupted: " + response.result().sentence());
         } catch (CliException e) {
-            surroundings
-                    .err()
+            context.err()
                     .println("hactl: interrupted, and the moving goes on: " + e.getMessage() + " (hactl evacuate "
                             + site + " --stop --reason ... ends it)");
         }
-        surroundings.err().flush();
+        context.err().flush();
     }
 
-    private int follow(AdminClient client, List<SiteView.GroupMove> wanted, long deadline) throws CliException {
+    private int awaitCompletion(AdminClient client, List<SiteView.GroupMove> planned, long deadline)
+            throws CliException {
         TreeSet<String> moved = new TreeSet<>();
-        int stuck = 0;
+        int stuckPolls = 0;
         while (!interrupted) {
-            SiteView view = look(client);
-            List<SiteView.GroupMove> left = new ArrayList<>();
+            SiteView view = fetchSite(client);
+            List<SiteView.GroupMove> remaining = new ArrayList<>();
             for (SiteView.GroupMove move : view.groups()) {
-                boolean asked = wanted.stream().anyMatch(w -> w.group().equals(move.group()));
-                if (!move.state().equals(after())) {
-                    left.add(move);
-                } else if (asked && moved.add(move.group()) && !hactl().forMachines()) {
-                    out().println("  " + moved.size() + "/" + wanted.size() + "  " + move.group() + ": "
+                boolean wasPlanned = planned.stream()
+                        .anyMatch(plannedMove -> plannedMove.group().equals(move.group()));
+                if (!move.state().equals(targetState())) {
+                    remaining.add(move);
+                } else if (wasPlanned && moved.add(move.group()) && !hactl().isMachineOutput()) {
+                    out().println("  " + moved.size() + "/" + planned.size() + "  " + move.group() + ": "
                             + move.primary() + " takes writes");
                     out().flush();
                 }
             }
-            if (left.isEmpty()) {
+            if (remaining.isEmpty()) {
                 return ExitCode.OK;
             }
             boolean stopped =
                     view.evacuation() == null || view.evacuation().stage().endsWith("stopped");
-            boolean moving = left.stream().anyMatch(move -> move.state().equals("moving"));
-            stuck = left.stream().allMatch(move -> !move.problem().isEmpty()) && !moving ? stuck + 1 : 0;
-            if ((stopped && !moving) || stuck >= STUCK_LOOKS || System.nanoTime() - deadline >= 0) {
-                throw new CliException(ExitCode.INCOMPLETE, rest(left, stopped));
+            boolean moving = remaining.stream().anyMatch(move -> move.state().equals("moving"));
+            stuckPolls = remaining.stream().allMatch(move -> !move.problem().isEmpty()) && !moving ? stuckPolls + 1 : 0;
+            if ((stopped && !moving) || stuckPolls >= STUCK_POLLS || System.nanoTime() - deadline >= 0) {
+                throw new CliException(ExitCode.INCOMPLETE, describeRemaining(remaining, stopped));
             }
-            ActCommand.pause(
-                    LOOK_MILLIS, "the masters go on (hactl evacuate " + site + " --stop --reason ... ends it)");
+            MutatingCommand.sleep(
+                    POLL_MILLIS, "the masters go on (hactl evacuate " + site + " --stop --reason ... ends it)");
         }
         return ExitCode.INCOMPLETE;
     }
 
-    private String rest(List<SiteView.GroupMove> left, boolean stopped) {
-        List<String> each = new ArrayList<>();
-        left.forEach(move -> each.add(move.group() + (move.problem().isEmpty() ? "" : " (" + move.problem() + ")")));
-        return left.size() + " group(s) aren't moved"
+    private String describeRemaining(List<SiteView.GroupMove> remaining, boolean stopped) {
+        List<String> descriptions = new ArrayList<>();
+        remaining.forEach(
+                move -> descriptions.add(move.group() + (move.problem().isEmpty() ? "" : " (" + move.problem() + ")")));
+        return remaining.size() + " group(s) aren't moved"
                 + (stopped
                         ? ", and won't be, since the moving was stopped: "
                         : " yet; the masters do it as soon as they can: ")
-                + String.join("; ", each);
+                + String.join("; ", descriptions);
     }
 }

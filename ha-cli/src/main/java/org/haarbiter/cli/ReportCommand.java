@@ -6,7 +6,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import org.haarbiter.admin.ReportView;
+import org.haarbiter.common.api.ReportView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -19,10 +19,10 @@ import picocli.CommandLine.Parameters;
             "With -o html one page that needs nothing else."
         })
 final class ReportCommand extends ArbiterCommand {
-    private static final DateTimeFormatter MOMENT = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
+    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
     /** One part of the report, as a page or as text: a table under its heading. */
-    private record Part(String heading, List<String> columns, List<List<String>> rows) {}
+    private record ReportSection(String heading, List<String> columns, List<List<String>> rows) {}
 
     @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group.")
     private @Nullable String group;
@@ -41,64 +41,64 @@ final class ReportCommand extends ArbiterCommand {
     private @Nullable String site;
 
     @Override
-    boolean writesHtml() {
+    boolean supportsHtml() {
         return true;
     }
 
     @Override
     int run(AdminClient client) throws CliException {
-        long from = Math.max(0, System.currentTimeMillis() - Durations.millis("--since", since));
+        long from = Math.max(0, System.currentTimeMillis() - DurationParser.parseMillis("--since", since));
         return show(
                 client,
-                "/v1/report?since=" + from + (group == null ? "" : "&group=" + segment(group))
-                        + (site == null ? "" : "&site=" + segment(site)),
+                "/v1/report?since=" + from + (group == null ? "" : "&group=" + urlEncode(group))
+                        + (site == null ? "" : "&site=" + urlEncode(site)),
                 ReportView.class,
                 report -> print(report, from));
     }
 
-    private void print(ReportView report, long asked) {
-        String head = "Writes from " + at(report.fromMillis()) + " to " + at(report.toMillis())
+    private void print(ReportView report, long requestedFromMillis) {
+        String intro = "Writes from " + formatTime(report.fromMillis()) + " to " + formatTime(report.toMillis())
                 + ", by the switch log of " + report.answeredBy();
         // The master's clock is another one, and the log's first entry is never at the very moment that is asked for.
-        String note = report.fromMillis() > asked + 60_000
-                ? "That switch log doesn't reach further back than " + at(report.fromMillis()) + "."
+        String note = report.fromMillis() > requestedFromMillis + 60_000
+                ? "That switch log doesn't reach further back than " + formatTime(report.fromMillis()) + "."
                 : "";
-        List<Part> parts = parts(report);
-        if (hactl().html()) {
-            out().print(page("Availability of " + report.cluster(), head, note, parts));
+        List<ReportSection> sections = sections(report);
+        if (hactl().isHtml()) {
+            out().print(renderHtml("Availability of " + report.cluster(), intro, note, sections));
             return;
         }
-        out().println(head);
+        out().println(intro);
         if (!note.isEmpty()) {
             out().println(note);
         }
-        for (Part part : parts) {
+        for (ReportSection section : sections) {
             out().println();
-            if (part.rows().isEmpty()) {
-                out().println(part.heading() + ": none");
+            if (section.rows().isEmpty()) {
+                out().println(section.heading() + ": none");
             } else {
-                out().println(hactl().paint().bold(part.heading()));
-                out().print(hactl().paint().table(part.columns(), part.rows()));
+                out().println(hactl().printer().bold(section.heading()));
+                out().print(hactl().printer().table(section.columns(), section.rows()));
             }
         }
     }
 
-    private static List<Part> parts(ReportView report) {
+    private static List<ReportSection> sections(ReportView report) {
         List<List<String>> outages = new ArrayList<>();
         for (ReportView.Outage outage : report.outages()) {
             List<String> times = OutageFormat.cells(outage.outage());
             outages.add(List.of(
-                    at(outage.outage().startedAtMillis()),
+                    formatTime(outage.outage().startedAtMillis()),
                     outage.group(),
                     times.get(0) + (outage.over() ? "" : ", ongoing"),
                     times.get(1),
                     times.get(2),
                     Long.toString(outage.epoch()),
-                    Paint.orDash(outage.site()),
+                    TablePrinter.orDash(outage.site()),
                     outage.planned() ? "planned" : "failure",
-                    Paint.orDash(outage.from()),
-                    Paint.orDash(outage.to()),
-                    Paint.orDash(outage.by()),
+                    TablePrinter.orDash(outage.from()),
+                    TablePrinter.orDash(outage.to()),
+                    TablePrinter.orDash(outage.by()),
                     outage.cause()));
         }
         List<List<String>> phases = new ArrayList<>();
@@ -110,9 +110,9 @@ final class ReportCommand extends ArbiterCommand {
                     millis(phase.longestMillis())));
         }
         return List.of(
-                lines("Groups", "GROUP", report.groups()),
-                lines("Sites", "SITE", report.sites()),
-                new Part(
+                availabilitySection("Groups", "GROUP", report.groups()),
+                availabilitySection("Sites", "SITE", report.sites()),
+                new ReportSection(
                         "Outages",
                         List.of(
                                 "TIME",
@@ -128,23 +128,25 @@ final class ReportCommand extends ArbiterCommand {
                                 "BY",
                                 "WHY"),
                         outages),
-                new Part("Time by phase", List.of("PHASE", "SWITCHES", "MEDIAN", "LONGEST"), phases));
+                new ReportSection("Time by phase", List.of("PHASE", "SWITCHES", "MEDIAN", "LONGEST"), phases));
     }
 
-    private static Part lines(String heading, String first, List<ReportView.Line> lines) {
+    private static ReportSection availabilitySection(String heading, String firstColumn, List<ReportView.Row> lines) {
         List<List<String>> rows = new ArrayList<>();
-        for (ReportView.Line line : lines) {
+        for (ReportView.Row line : lines) {
             rows.add(List.of(
-                    Paint.orDash(line.name()),
+                    TablePrinter.orDash(line.name()),
                     OutageFormat.duration(line.downMillis(), line.lowerBound()),
                     percent(line.availability()),
                     nines(line.availability()),
-                    Paint.duration(line.longestMillis()),
+                    TablePrinter.duration(line.longestMillis()),
                     Integer.toString(line.failures()),
                     Integer.toString(line.planned())));
         }
-        return new Part(
-                heading, List.of(first, "DOWN", "AVAILABLE", "NINES", "LONGEST", "FAILURES", "PLANNED SWITCHES"), rows);
+        return new ReportSection(
+                heading,
+                List.of(firstColumn, "DOWN", "AVAILABLE", "NINES", "LONGEST", "FAILURES", "PLANNED SWITCHES"),
+                rows);
     }
 
     /** Formats an availability in percent. It is never rounded up: 100 % means that there was no downtime. */
@@ -164,11 +166,13 @@ final class ReportCommand extends ArbiterCommand {
         return String.format(Locale.ROOT, "%.1f ms", millis);
     }
 
-    private static String at(long wallMillis) {
-        return Instant.ofEpochMilli(wallMillis).atZone(ZoneId.systemDefault()).format(MOMENT);
+    private static String formatTime(long timestampMillis) {
+        return Instant.ofEpochMilli(timestampMillis)
+                .atZone(ZoneId.systemDefault())
+                .format(DATE_TIME);
     }
 
-    private static String page(String title, String head, String note, List<Part> parts) {
+    private static String renderHtml(String title, String intro, String note, List<ReportSection> sections) {
         StringBuilder page = new StringBuilder("""
                 <!DOCTYPE html>
                 <html lang="en">
@@ -185,37 +189,37 @@ final class ReportCommand extends ArbiterCommand {
                 </style>
                 </head>
                 <body>
-                """.formatted(escaped(title)));
-        page.append("<h1>").append(escaped(title)).append("</h1>\n");
+                """.formatted(escapeHtml(title)));
+        page.append("<h1>").append(escapeHtml(title)).append("</h1>\n");
         page.append("<p>")
-                .append(escaped(head))
+                .append(escapeHtml(intro))
                 .append(". ")
-                .append(escaped(note))
+                .append(escapeHtml(note))
                 .append("</p>\n");
-        for (Part part : parts) {
-            page.append("<h2>").append(escaped(part.heading())).append("</h2>\n");
-            if (part.rows().isEmpty()) {
+        for (ReportSection section : sections) {
+            page.append("<h2>").append(escapeHtml(section.heading())).append("</h2>\n");
+            if (section.rows().isEmpty()) {
                 page.append("<p>None.</p>\n");
                 continue;
             }
             page.append("<table>\n");
-            row(page, "th", part.columns());
-            part.rows().forEach(row -> row(page, "td", row));
+            appendRow(page, "th", section.columns());
+            section.rows().forEach(row -> appendRow(page, "td", row));
             page.append("</table>\n");
         }
         return page.append("</body>\n</html>\n").toString();
     }
 
-    private static void row(StringBuilder page, String cell, List<String> texts) {
+    private static void appendRow(StringBuilder page, String tag, List<String> cells) {
         page.append("<tr>");
-        for (String text : texts) {
-            page.append('<').append(cell).append('>').append(escaped(text));
-            page.append("</").append(cell).append('>');
+        for (String text : cells) {
+            page.append('<').append(tag).append('>').append(escapeHtml(text));
+            page.append("</").append(tag).append('>');
         }
         page.append("</tr>\n");
     }
 
-    private static String escaped(String text) {
+    private static String escapeHtml(String text) {
         return text.replace("&", "&amp;")
                 .replace("<", "&lt;")
                 .replace(">", "&gt;")

@@ -1,19 +1,19 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 
 @Command(name = "resume", description = "Ends a pause.")
-final class ResumeCommand extends ActCommand {
+final class ResumeCommand extends MutatingCommand {
     @ArgGroup(multiplicity = "1")
-    private @Nullable PauseScope which;
+    private @Nullable PauseScope scope;
 
     @Override
     int run(AdminClient client) throws CliException {
-        PauseScope.Named what = PauseScope.named(which, client);
-        send(client, new Act.Resume(what.group(), what.site(), user(), why()));
+        PauseScope.Target target = PauseScope.resolve(scope, client);
+        send(client, new AdminCommand.Resume(target.group(), target.site(), user(), reason()));
         return ExitCode.OK;
     }
 }

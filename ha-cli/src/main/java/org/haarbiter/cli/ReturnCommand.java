@@ -1,7 +1,7 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.SiteView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.SiteView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -18,24 +18,24 @@ final class ReturnCommand extends RelocationCommand {
     @Override
     int run(AdminClient client) throws CliException {
         if (stay) {
-            send(client, Act.EndEvacuation::new);
+            send(client, AdminCommand.EndEvacuation::new);
             return ExitCode.OK;
         }
         return super.run(client);
     }
 
     @Override
-    Kind kind() {
-        return Act.Return::new;
+    CommandFactory commandFactory() {
+        return AdminCommand.Return::new;
     }
 
     @Override
-    String after() {
+    String targetState() {
         return "here";
     }
 
     @Override
-    String question(SiteView view, long movable) {
+    String confirmationPrompt(SiteView view, long movable) {
         return movable + " group(s) return to site " + site() + ".";
     }
 }

@@ -11,7 +11,7 @@ import java.util.List;
  * @param groups the groups, by name
  * @param steps the steps of the migration, in order
  * @param applied the masters' answers, a sentence for each group; empty without {@code --apply}
- * @param refused the groups that the masters don't expect now, although that was asked for
+ * @param rejected the groups that the masters don't expect now, although that was asked for
  * @param written the agents' settings that were written
  */
 record SentinelImport(
@@ -20,7 +20,7 @@ record SentinelImport(
         List<ImportedGroup> groups,
         List<String> steps,
         List<String> applied,
-        List<String> refused,
+        List<String> rejected,
         List<String> written) {
 
     /** Copies the lists. */
@@ -28,7 +28,7 @@ record SentinelImport(
         groups = List.copyOf(groups);
         steps = List.copyOf(steps);
         applied = List.copyOf(applied);
-        refused = List.copyOf(refused);
+        rejected = List.copyOf(rejected);
         written = List.copyOf(written);
     }
 

@@ -11,9 +11,9 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Printable;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -25,31 +25,31 @@ import redis.clients.jedis.exceptions.JedisException;
 
 /** Reads what a Redis Sentinel watches; changes nothing. For one thread. */
 final class SentinelReader {
-    private static final int CONNECT_LIMIT_MILLIS = 1_500;
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_500;
     private static final String EXPECTED = "must be the address of a Redis Sentinel, whose usual port is 26379";
 
-    private final Endpoint asked;
-    private final @Nullable Credentials login;
-    private final int limitMillis;
+    private final HostPort address;
+    private final @Nullable Credentials credentials;
+    private final int timeoutMillis;
 
     /**
      * A reader that isn't connected yet.
      *
-     * @param login the login for this Sentinel and the others that it knows; null for none
-     * @param limitMillis the longest to wait for an answer
+     * @param credentials the login for this Sentinel and the others that it knows; null for none
+     * @param timeoutMillis the longest to wait for an answer
      */
-    SentinelReader(Endpoint asked, @Nullable Credentials login, int limitMillis) {
-        this.asked = asked;
-        this.login = login;
-        this.limitMillis = limitMillis;
+    SentinelReader(HostPort address, @Nullable Credentials credentials, int timeoutMillis) {
+        this.address = address;
+        this.credentials = credentials;
+        this.timeoutMillis = timeoutMillis;
     }
 
     /** An answer without a field that every Sentinel gives. */
-    private static final class UnreadableException extends RuntimeException {
+    private static final class InvalidReplyException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
-        UnreadableException(String sentence, @Nullable Throwable cause) {
-            super(sentence, cause);
+        InvalidReplyException(String message, @Nullable Throwable cause) {
+            super(message, cause);
         }
     }
 
@@ -58,44 +58,45 @@ final class SentinelReader {
      *
      * @throws CliException if the Sentinel can't be read: nobody answers, it isn't a Sentinel, or it wants another login
      */
-    List<WatchedGroup> groups() throws CliException {
-        List<WatchedGroup> groups = new ArrayList<>();
-        SortedMap<Endpoint, List<String>> others = new TreeMap<>();
-        try (Jedis sentinel = connected(asked)) {
+    List<SentinelMasterInfo> groups() throws CliException {
+        List<SentinelMasterInfo> groups = new ArrayList<>();
+        SortedMap<HostPort, List<String>> groupsByPeer = new TreeMap<>();
+        try (Jedis sentinel = connect(address)) {
             for (Map<String, String> primary : sentinel.sentinelMasters()) {
-                WatchedGroup group = group(sentinel, primary);
+                SentinelMasterInfo group = readGroup(sentinel, primary);
                 groups.add(group);
-                group.others()
-                        .forEach(other -> others.computeIfAbsent(other.sentinel(), s -> new ArrayList<>())
+                group.peers()
+                        .forEach(peer -> groupsByPeer
+                                .computeIfAbsent(peer.sentinel(), s -> new ArrayList<>())
                                 .add(group.name()));
             }
         } catch (JedisException e) {
-            throw unread(e);
-        } catch (UnreadableException e) {
+            throw toCliException(e);
+        } catch (InvalidReplyException e) {
             throw new CliException(
-                    ExitCode.USAGE, asked + " isn't a Redis Sentinel: " + e.getMessage() + " (" + EXPECTED + ")");
+                    ExitCode.USAGE, address + " isn't a Redis Sentinel: " + e.getMessage() + " (" + EXPECTED + ")");
         }
-        Map<Endpoint, Map<String, WatchedGroup.Opinion>> opinions = new TreeMap<>();
-        others.forEach((sentinel, names) -> opinions.put(sentinel, opinions(sentinel, names)));
+        Map<HostPort, Map<String, SentinelMasterInfo.PeerReport>> reports = new TreeMap<>();
+        groupsByPeer.forEach((sentinel, names) -> reports.put(sentinel, queryPeer(sentinel, names)));
         return groups.stream()
-                .map(group -> withOthers(
+                .map(group -> withPeers(
                         group,
-                        group.others().stream()
-                                .map(other -> opinions.getOrDefault(other.sentinel(), Map.of())
-                                        .getOrDefault(group.name(), other))
+                        group.peers().stream()
+                                .map(peer -> reports.getOrDefault(peer.sentinel(), Map.of())
+                                        .getOrDefault(group.name(), peer))
                                 .toList()))
-                .sorted(Comparator.comparing(WatchedGroup::name))
+                .sorted(Comparator.comparing(SentinelMasterInfo::name))
                 .toList();
     }
 
-    private Jedis connected(Endpoint sentinel) {
+    private Jedis connect(HostPort sentinel) {
         DefaultJedisClientConfig.Builder config = DefaultJedisClientConfig.builder()
                 .autoNegotiateProtocol(false)
                 .clientSetInfoConfig(ClientSetInfoConfig.DISABLED)
-                .connectionTimeoutMillis(Math.min(CONNECT_LIMIT_MILLIS, limitMillis))
-                .socketTimeoutMillis(limitMillis);
-        if (login != null) {
-            config.user(login.user()).password(login.password());
+                .connectionTimeoutMillis(Math.min(CONNECT_TIMEOUT_MILLIS, timeoutMillis))
+                .socketTimeoutMillis(timeoutMillis);
+        if (credentials != null) {
+            config.user(credentials.user()).password(credentials.password());
         }
         Jedis jedis = new Jedis(new HostAndPort(sentinel.host(), sentinel.port()), config.build());
         try {
@@ -107,26 +108,26 @@ final class SentinelReader {
         }
     }
 
-    private static WatchedGroup group(Jedis sentinel, Map<String, String> primary) {
+    private static SentinelMasterInfo readGroup(Jedis sentinel, Map<String, String> primary) {
         String name = text(primary, "name");
-        List<WatchedGroup.Replica> replicas = new ArrayList<>();
+        List<SentinelMasterInfo.Replica> replicas = new ArrayList<>();
         for (Map<String, String> replica : sentinel.sentinelReplicas(name)) {
             String sourceHost = replica.getOrDefault("master-host", "?");
             String sourcePort = replica.getOrDefault("master-port", "0");
-            replicas.add(new WatchedGroup.Replica(
+            replicas.add(new SentinelMasterInfo.Replica(
                     address(replica),
                     flags(replica, "slave"),
                     number(replica, "slave-priority"),
                     replica.getOrDefault("master-link-status", "").equals("ok"),
                     sourcePort.equals("0") ? null : address(sourceHost, sourcePort)));
         }
-        replicas.sort(Comparator.comparing(WatchedGroup.Replica::address));
-        List<WatchedGroup.Opinion> others = new ArrayList<>();
-        for (Map<String, String> other : sentinel.sentinelSentinels(name)) {
-            others.add(new WatchedGroup.Opinion(address(other), null, "wasn't asked"));
+        replicas.sort(Comparator.comparing(SentinelMasterInfo.Replica::address));
+        List<SentinelMasterInfo.PeerReport> peers = new ArrayList<>();
+        for (Map<String, String> peer : sentinel.sentinelSentinels(name)) {
+            peers.add(new SentinelMasterInfo.PeerReport(address(peer), null, "wasn't asked"));
         }
-        others.sort(Comparator.comparing(WatchedGroup.Opinion::sentinel));
-        return new WatchedGroup(
+        peers.sort(Comparator.comparing(SentinelMasterInfo.PeerReport::sentinel));
+        return new SentinelMasterInfo(
                 name,
                 address(primary),
                 flags(primary, "master"),
@@ -137,11 +138,11 @@ final class SentinelReader {
                 primary.getOrDefault("notification-script", ""),
                 primary.getOrDefault("client-reconfig-script", ""),
                 replicas,
-                others);
+                peers);
     }
 
-    private static WatchedGroup withOthers(WatchedGroup group, List<WatchedGroup.Opinion> others) {
-        return new WatchedGroup(
+    private static SentinelMasterInfo withPeers(SentinelMasterInfo group, List<SentinelMasterInfo.PeerReport> peers) {
+        return new SentinelMasterInfo(
                 group.name(),
                 group.primary(),
                 group.flags(),
@@ -152,96 +153,101 @@ final class SentinelReader {
                 group.notificationScript(),
                 group.clientReconfigScript(),
                 group.replicas(),
-                others);
+                peers);
     }
 
     /** Asks another Sentinel for the primary of each group; a problem counts as an answer too. */
-    private Map<String, WatchedGroup.Opinion> opinions(Endpoint sentinel, List<String> groups) {
-        Map<String, WatchedGroup.Opinion> opinions = new TreeMap<>();
-        Function<String, WatchedGroup.Opinion> mute = problem -> new WatchedGroup.Opinion(sentinel, null, problem);
-        try (Jedis other = connected(sentinel)) {
+    private Map<String, SentinelMasterInfo.PeerReport> queryPeer(HostPort sentinel, List<String> groups) {
+        Map<String, SentinelMasterInfo.PeerReport> reports = new TreeMap<>();
+        Function<String, SentinelMasterInfo.PeerReport> failureReport =
+                problem -> new SentinelMasterInfo.PeerReport(sentinel, null, problem);
+        try (Jedis peer = connect(sentinel)) {
             for (String group : groups) {
-                List<String> primary = other.sentinelGetMasterAddrByName(group);
-                opinions.put(
+                List<String> primary = peer.sentinelGetMasterAddrByName(group);
+                reports.put(
                         group,
                         primary == null || primary.size() != 2
-                                ? mute.apply("doesn't watch this group")
-                                : new WatchedGroup.Opinion(sentinel, address(primary.get(0), primary.get(1)), ""));
+                                ? failureReport.apply("doesn't watch this group")
+                                : new SentinelMasterInfo.PeerReport(
+                                        sentinel, address(primary.get(0), primary.get(1)), ""));
             }
         } catch (JedisException e) {
-            groups.forEach(group -> opinions.putIfAbsent(group, mute.apply("can't be asked: " + words(e))));
-        } catch (UnreadableException e) {
-            groups.forEach(group ->
-                    opinions.putIfAbsent(group, mute.apply("gives an answer that can't be read: " + e.getMessage())));
+            groups.forEach(group -> reports.putIfAbsent(group, failureReport.apply("can't be asked: " + describe(e))));
+        } catch (InvalidReplyException e) {
+            groups.forEach(group -> reports.putIfAbsent(
+                    group, failureReport.apply("gives an answer that can't be read: " + e.getMessage())));
         }
-        return opinions;
+        return reports;
     }
 
-    private CliException unread(JedisException e) {
-        String said = words(e);
-        if (said.startsWith("NOAUTH")) {
+    private CliException toCliException(JedisException e) {
+        String message = describe(e);
+        if (message.startsWith("NOAUTH")) {
             return new CliException(
                     ExitCode.USAGE,
-                    asked + " wants a login, and "
-                            + (login == null ? "none was given" : "that of " + login.user() + " isn't one")
-                            + ": " + said
+                    address + " wants a login, and "
+                            + (credentials == null ? "none was given" : "that of " + credentials.user() + " isn't one")
+                            + ": " + message
                             + " (give --credentials-file, a file with 'user:' and 'password:'; the user of"
                             + " requirepass is 'default'; it " + EXPECTED + ")");
         }
-        if (said.startsWith("WRONGPASS") || said.contains("AUTH")) {
+        if (message.startsWith("WRONGPASS") || message.contains("AUTH")) {
             return new CliException(
                     ExitCode.USAGE,
-                    asked + " refuses the login of "
-                            + (login == null ? "nobody" : login.user()) + ": " + said
+                    address + " refuses the login of "
+                            + (credentials == null ? "nobody" : credentials.user()) + ": " + message
                             + " (see --credentials-file; the user of requirepass is 'default')");
         }
-        if (said.startsWith("NOPERM")) {
+        if (message.startsWith("NOPERM")) {
             return new CliException(
                     ExitCode.USAGE,
-                    "the Sentinel " + asked + " doesn't let " + (login == null ? "the user default" : login.user())
-                            + " ask: " + said + " (the user must be allowed +sentinel)");
+                    "the Sentinel " + address + " doesn't let "
+                            + (credentials == null ? "the user default" : credentials.user()) + " ask: " + message
+                            + " (the user must be allowed +sentinel)");
         }
-        boolean unknown = said.toLowerCase(Locale.ROOT).contains("unknown command");
-        if (unknown || e instanceof JedisDataException) {
+        boolean unknownCommand = message.toLowerCase(Locale.ROOT).contains("unknown command");
+        if (unknownCommand || e instanceof JedisDataException) {
             return new CliException(
                     ExitCode.USAGE,
-                    asked + " isn't a Redis Sentinel" + (unknown ? " but a plain Redis" : "") + ": it answers '" + said
-                            + "' (" + EXPECTED + ")");
+                    address + " isn't a Redis Sentinel" + (unknownCommand ? " but a plain Redis" : "")
+                            + ": it answers '" + message + "' (" + EXPECTED + ")");
         }
-        boolean silent = cause(e, ConnectException.class) != null
-                || cause(e, SocketTimeoutException.class) != null
-                || cause(e, UnknownHostException.class) != null;
+        boolean unreachable = findCause(e, ConnectException.class) != null
+                || findCause(e, SocketTimeoutException.class) != null
+                || findCause(e, UnknownHostException.class) != null;
         return new CliException(
-                silent ? ExitCode.UNREACHABLE : ExitCode.USAGE,
-                (silent ? "nobody answers at " : "whoever answers isn't a Redis Sentinel at ") + asked + ": " + said
-                        + " (" + EXPECTED + ")");
+                unreachable ? ExitCode.UNREACHABLE : ExitCode.USAGE,
+                (unreachable ? "nobody answers at " : "whoever answers isn't a Redis Sentinel at ") + address + ": "
+                        + message + " (" + EXPECTED + ")");
     }
 
     /** The error in one line: the message of the other end, or of the network. */
-    private static String words(JedisException e) {
-        if (cause(e, UnknownHostException.class) != null) {
+    private static String describe(JedisException e) {
+        if (findCause(e, UnknownHostException.class) != null) {
             return "the host name isn't known";
         }
-        Throwable timeout = cause(e, SocketTimeoutException.class);
+        Throwable timeout = findCause(e, SocketTimeoutException.class);
         if (timeout != null) {
             return "no answer in time (" + timeout.getMessage() + ")";
         }
-        if (cause(e, ConnectException.class) != null) {
+        if (findCause(e, ConnectException.class) != null) {
             return "the connection is refused";
         }
         Throwable innermost = e;
         while (e instanceof JedisConnectionException && innermost.getCause() != null) {
             innermost = innermost.getCause();
         }
-        return Printable.of(String.valueOf(innermost.getMessage())).strip().replaceFirst("\\.$", "");
+        return TextSanitizer.sanitize(String.valueOf(innermost.getMessage()))
+                .strip()
+                .replaceFirst("\\.$", "");
     }
 
-    private static <T extends Throwable> @Nullable T cause(Throwable e, Class<T> type) {
-        for (Throwable at = e; at != null; at = at.getCause()) {
-            if (type.isInstance(at)) {
-                return type.cast(at);
+    private static <T extends Throwable> @Nullable T findCause(Throwable e, Class<T> type) {
+        for (Throwable current = e; current != null; current = current.getCause()) {
+            if (type.isInstance(current)) {
+                return type.cast(current);
             }
-            for (Throwable suppressed : at.getSuppressed()) {
+            for (Throwable suppressed : current.getSuppressed()) {
                 if (type.isInstance(suppressed)) {
                     return type.cast(suppressed);
                 }
@@ -255,9 +261,9 @@ final class SentinelReader {
     private static String text(Map<String, String> fields, String name) {
         String text = fields.get(name);
         if (text == null || text.isEmpty()) {
-            throw new UnreadableException("it gives no " + name, null);
+            throw new InvalidReplyException("it gives no " + name, null);
         }
-        return Printable.of(text);
+        return TextSanitizer.sanitize(text);
     }
 
     private static long number(Map<String, String> fields, String name) {
@@ -265,28 +271,28 @@ final class SentinelReader {
         try {
             return Long.parseLong(text);
         } catch (NumberFormatException e) {
-            throw new UnreadableException("its " + name + " is '" + text + "' (must be a number)", e);
+            throw new InvalidReplyException("its " + name + " is '" + text + "' (must be a number)", e);
         }
     }
 
-    private static Endpoint address(Map<String, String> fields) {
+    private static HostPort address(Map<String, String> fields) {
         return address(text(fields, "ip"), text(fields, "port"));
     }
 
-    private static Endpoint address(String host, String port) {
+    private static HostPort address(String host, String port) {
         try {
-            return new Endpoint(Printable.of(host), Integer.parseInt(port));
+            return new HostPort(TextSanitizer.sanitize(host), Integer.parseInt(port));
         } catch (IllegalArgumentException e) {
-            throw new UnreadableException(
-                    "'" + Printable.of(host) + "' and '" + Printable.of(port) + "' aren't an address (" + e.getMessage()
-                            + ")",
+            throw new InvalidReplyException(
+                    "'" + TextSanitizer.sanitize(host) + "' and '" + TextSanitizer.sanitize(port)
+                            + "' aren't an address (" + e.getMessage() + ")",
                     e);
         }
     }
 
-    private static List<String> flags(Map<String, String> fields, String usual) {
+    private static List<String> flags(Map<String, String> fields, String roleFlag) {
         List<String> flags = new ArrayList<>(List.of(text(fields, "flags").split(",")));
-        flags.remove(usual);
+        flags.remove(roleFlag);
         return flags;
     }
 }

@@ -3,11 +3,11 @@ package org.haarbiter.cli;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.MasterView;
-import org.haarbiter.admin.ScheduledView;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.MasterView;
+import org.haarbiter.common.api.ScheduledView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 
@@ -15,11 +15,11 @@ import picocli.CommandLine.Command;
         name = "status",
         description = "The fleet at a glance: the " + StatusCommand.MAX_PROBLEMS
                 + " worst problems first, then masters and groups. Of more than "
-                + StatusCommand.AT_A_GLANCE
+                + StatusCommand.MAX_LISTED_GROUPS
                 + " groups those that are well are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
     /** The most groups that are all listed. So many lines fit on a large terminal, and the problems above them don't scroll away. */
-    static final int AT_A_GLANCE = 50;
+    static final int MAX_LISTED_GROUPS = 50;
 
     /** The most problems that are printed in full. The others are counted by code. */
     static final int MAX_PROBLEMS = 10;
@@ -31,10 +31,10 @@ final class StatusCommand extends ArbiterCommand {
 
     @Override
     int run(Clusters clusters) throws CliException {
-        return clusters.several() ? FleetStatus.show(hactl(), clusters, false) : super.run(clusters);
+        return clusters.spansMultiple() ? FleetStatus.show(hactl(), clusters, false) : super.run(clusters);
     }
 
-    static boolean well(GroupSummary group) {
+    static boolean isHealthy(GroupSummary group) {
         return group.state().equals("ok");
     }
 
@@ -48,18 +48,18 @@ final class StatusCommand extends ArbiterCommand {
     }
 
     /** Counts the groups that aren't shown because they are well. */
-    static void printWell(PrintWriter out, int well, boolean all) {
-        if (well > 0) {
-            out.println((all ? "All " : "The other ")
-                    + (well == 1
+    static void printHealthyCount(PrintWriter out, int healthyCount, boolean allHealthy) {
+        if (healthyCount > 0) {
+            out.println((allHealthy ? "All " : "The other ")
+                    + (healthyCount == 1
                             ? "group is ok (hactl group list shows it)"
-                            : well + " groups are ok (hactl group list shows them)"));
+                            : healthyCount + " groups are ok (hactl group list shows them)"));
         }
     }
 
     static void print(Hactl hactl, StatusView status) {
-        PrintWriter out = hactl.surroundings().out();
-        Paint paint = hactl.paint();
+        PrintWriter out = hactl.context().out();
+        TablePrinter printer = hactl.printer();
         new ProblemPrinter(hactl).print(problems(status), MAX_PROBLEMS);
         out.println("Arbiter " + status.cluster() + ": "
                 + (status.leader().isEmpty() ? "no leader" : "leader " + status.leader()) + ", term " + status.term()
@@ -67,20 +67,23 @@ final class StatusCommand extends ArbiterCommand {
         out.println();
         List<List<String>> masters = new ArrayList<>();
         for (MasterView master : status.masters()) {
-            masters.add(
-                    List.of(master.name(), master.state(), Paint.orDash(master.raft()), Paint.orDash(master.admin())));
+            masters.add(List.of(
+                    master.name(),
+                    master.state(),
+                    TablePrinter.orDash(master.raft()),
+                    TablePrinter.orDash(master.admin())));
         }
-        out.print(paint.table(List.of("MASTER", "STATE", "RAFT", "ADMIN"), masters));
+        out.print(printer.table(List.of("MASTER", "STATE", "RAFT", "ADMIN"), masters));
         out.println();
-        List<GroupSummary> shown = status.groups();
-        if (shown.size() > AT_A_GLANCE) {
-            shown = shown.stream().filter(group -> !well(group)).toList();
+        List<GroupSummary> listed = status.groups();
+        if (listed.size() > MAX_LISTED_GROUPS) {
+            listed = listed.stream().filter(group -> !isHealthy(group)).toList();
         }
-        int well = status.groups().size() - shown.size();
-        if (!shown.isEmpty() || well == 0) {
-            out.print(GroupCommand.table(paint, shown));
+        int healthyCount = status.groups().size() - listed.size();
+        if (!listed.isEmpty() || healthyCount == 0) {
+            out.print(GroupCommand.table(printer, listed));
         }
-        printWell(out, well, shown.isEmpty());
+        printHealthyCount(out, healthyCount, listed.isEmpty());
         status.groups().forEach(group -> printScheduled(out, group.name(), group.scheduled()));
     }
 
@@ -89,7 +92,7 @@ final class StatusCommand extends ArbiterCommand {
         if (scheduled != null) {
             out.println("Scheduled: switchover of " + group
                     + (scheduled.to().isEmpty() ? "" : " to " + scheduled.to()) + " at "
-                    + Moments.shown(scheduled.atWallMillis()) + ", by " + scheduled.by() + ": " + scheduled.reason()
+                    + TimeParser.format(scheduled.atWallMillis()) + ", by " + scheduled.by() + ": " + scheduled.reason()
                     + " (hactl switchover " + group + " --cancel --reason ... ends it)");
         }
     }

@@ -4,7 +4,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** A switch whose candidate the operator may name, as a parameter or as an option, as in other commands of hactl. */
-abstract class SwitchToCommand extends SwitchCommand {
+abstract class SwitchToCommand extends GroupSwitchCommand {
     @Parameters(
             index = "1",
             arity = "0..1",
@@ -16,7 +16,7 @@ abstract class SwitchToCommand extends SwitchCommand {
     private String to = "";
 
     /** The member that is to take over; empty for the best candidate. */
-    final String to() throws CliException {
+    final String candidate() throws CliException {
         if (!member.isEmpty() && !to.isEmpty() && !member.equals(to)) {
             throw new CliException(
                     ExitCode.USAGE, "--to: " + to + " (must be given once, and MEMBER is " + member + ")");

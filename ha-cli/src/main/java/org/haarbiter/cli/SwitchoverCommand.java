@@ -2,7 +2,7 @@ package org.haarbiter.cli;
 
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
@@ -17,9 +17,9 @@ import picocli.CommandLine.Option;
         })
 final class SwitchoverCommand extends SwitchToCommand {
     @ArgGroup
-    private @Nullable Later later;
+    private @Nullable ScheduleOptions schedule;
 
-    private static final class Later {
+    private static final class ScheduleOptions {
         @Option(
                 names = "--at",
                 required = true,
@@ -35,22 +35,22 @@ final class SwitchoverCommand extends SwitchToCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String to = to();
-        Later given = later;
-        if (given != null && given.cancel) {
-            send(client, new Act.CancelSwitchover(group(), user(), why()));
+        String candidate = candidate();
+        ScheduleOptions options = schedule;
+        if (options != null && options.cancel) {
+            send(client, new AdminCommand.CancelSwitchover(group(), user(), reason()));
             return ExitCode.OK;
         }
-        String at = given == null ? null : given.at;
+        String at = options == null ? null : options.at;
         if (at != null) {
-            long wallMillis = Moments.wallMillis("--at", at, ZonedDateTime.now(ZoneId.systemDefault()));
-            send(client, new Act.Switchover(group(), to, 0, wallMillis, user(), why()));
+            long timestampMillis = TimeParser.parseMillis("--at", at, ZonedDateTime.now(ZoneId.systemDefault()));
+            send(client, new AdminCommand.Switchover(group(), candidate, 0, timestampMillis, user(), reason()));
             return ExitCode.OK;
         }
-        return perform(
+        return runSwitch(
                 client,
-                to,
-                new Act.Switchover(group(), to, 0, 0, user(), why()),
-                (before, primary) -> to.isEmpty() ? !primary.equals(before) : primary.equals(to));
+                candidate,
+                new AdminCommand.Switchover(group(), candidate, 0, 0, user(), reason()),
+                (before, primary) -> candidate.isEmpty() ? !primary.equals(before) : primary.equals(candidate));
     }
 }

@@ -3,8 +3,8 @@ package org.haarbiter.cli;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.MemberView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -13,63 +13,64 @@ import picocli.CommandLine.Parameters;
         description =
                 "Who replicates from whom in a group, as a tree; below it who is configured to follow nobody of the group.")
 final class TopologyCommand extends ArbiterCommand {
-    private static final String STEP = "  ";
+    private static final String INDENT = "  ";
 
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
     @Override
     int run(AdminClient client) throws CliException {
-        return show(client, "/v1/groups/" + segment(group), GroupView.class, this::print);
+        return show(client, "/v1/groups/" + urlEncode(group), GroupView.class, this::print);
     }
 
     private void print(GroupView view) {
-        Paint paint = hactl().paint();
-        out().println(paint.bold("Group " + view.name()) + ": " + paint.state(view.state())
+        TablePrinter printer = hactl().printer();
+        out().println(printer.bold("Group " + view.name()) + ": " + printer.state(view.state())
                 + (view.primary().isEmpty()
                         ? ""
                         : ", epoch " + view.epoch() + ", " + view.promise().durability()));
         List<List<String>> rows = new ArrayList<>();
-        TreeSet<String> shown = new TreeSet<>();
+        TreeSet<String> visited = new TreeSet<>();
         for (MemberView member : view.members()) {
             if (member.name().equals(view.primary())) {
-                add(view, member, 0, rows, shown);
+                addSubtree(view, member, 0, rows, visited);
             }
         }
-        int attached = rows.size();
+        int primaryTreeSize = rows.size();
         // The heads of other trees, and then whoever follows in a ring.
         for (MemberView member : view.members()) {
             if (sourceOf(view, member) == null) {
-                add(view, member, 0, rows, shown);
+                addSubtree(view, member, 0, rows, visited);
             }
         }
         for (MemberView member : view.members()) {
-            add(view, member, 0, rows, shown);
+            addSubtree(view, member, 0, rows, visited);
         }
-        out().print(paint.table(List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "FROM ITS SOURCE", "LAG"), rows));
-        if (attached > 0 && attached < rows.size()) {
-            out().println((rows.size() - attached) + " of " + rows.size() + " aren't in the tree of the primary, "
-                    + view.primary());
+        out().print(printer.table(
+                List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "FROM ITS SOURCE", "LAG"), rows));
+        if (primaryTreeSize > 0 && primaryTreeSize < rows.size()) {
+            out().println((rows.size() - primaryTreeSize) + " of " + rows.size()
+                    + " aren't in the tree of the primary, " + view.primary());
         }
     }
 
-    private static void add(
-            GroupView view, MemberView member, int depth, List<List<String>> rows, TreeSet<String> shown) {
-        if (!shown.add(member.name())) {
+    private static void addSubtree(
+            GroupView view, MemberView member, int depth, List<List<String>> rows, TreeSet<String> visited) {
+        if (!visited.add(member.name())) {
             return;
         }
         rows.add(List.of(
-                (depth == 0 ? "" : STEP.repeat(depth - 1) + "+ ") + member.name(),
-                Paint.orDash(member.place().site()),
-                Paint.orDash(member.place().address()),
+                (depth == 0 ? "" : INDENT.repeat(depth - 1) + "+ ") + member.name(),
+                TablePrinter.orDash(member.place().site()),
+                TablePrinter.orDash(member.place().address()),
                 member.role(),
                 member.state(),
                 replication(member),
-                Paint.duration(member.replication().lagMillis())));
+                TablePrinter.duration(member.replication().lagMillis())));
         for (MemberView other : view.members()) {
             MemberView source = sourceOf(view, other);
             if (source != null && source.name().equals(member.name())) {
-                add(view, other, depth + 1, rows, shown);
+                addSubtree(view, other, depth + 1, rows, visited);
             }
         }
     }

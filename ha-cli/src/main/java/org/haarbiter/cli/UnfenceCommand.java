@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.Act;
+import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -9,7 +9,7 @@ import picocli.CommandLine.Parameters;
         description =
                 "Lets a member serve again that hactl fence has taken out of service: it follows the primary as soon as its"
                         + " history is known to be part of that one's.")
-final class UnfenceCommand extends ActCommand {
+final class UnfenceCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
@@ -18,7 +18,7 @@ final class UnfenceCommand extends ActCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        send(client, new Act.Unfence(group, member, user(), why()));
+        send(client, new AdminCommand.Unfence(group, member, user(), reason()));
         return ExitCode.OK;
     }
 }

@@ -3,8 +3,8 @@ package org.haarbiter.cli;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.StatusView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.StatusView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -17,7 +17,7 @@ import picocli.CommandLine.Parameters;
                     + " reached. On a terminal each picture takes the place of the one before."
         })
 final class WatchCommand extends ArbiterCommand {
-    private static final String CLEARED = "\u001b[H\u001b[2J";
+    private static final String CLEAR_SCREEN = "\u001b[H\u001b[2J";
 
     @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group, in full.")
     private @Nullable String group;
@@ -27,7 +27,7 @@ final class WatchCommand extends ArbiterCommand {
             paramLabel = "SECONDS",
             defaultValue = "2",
             description = "From one picture to the next, 0.1 to 3600 (default: ${DEFAULT-VALUE}).")
-    private double everySeconds;
+    private double intervalSeconds;
 
     @Option(
             names = "--count",
@@ -39,36 +39,36 @@ final class WatchCommand extends ArbiterCommand {
 
     @Override
     int run(Clusters clusters) throws CliException {
-        return clusters.several() && group == null
+        return clusters.spansMultiple() && group == null
                 ? watch(() -> FleetStatus.show(hactl(), clusters, false))
                 : super.run(clusters);
     }
 
     @Override
     int run(AdminClient client) throws CliException {
-        return watch(() -> picture(client));
+        return watch(() -> printStatus(client));
     }
 
     /** Prints one picture, and returns its exit code. */
     @FunctionalInterface
-    private interface Picture {
+    private interface Screen {
         int print() throws CliException;
     }
 
-    private int watch(Picture next) throws CliException {
-        if (!(everySeconds >= 0.1 && everySeconds <= 3_600)) {
-            throw new CliException(ExitCode.USAGE, "--every: " + everySeconds + " (must be 0.1 to 3600 seconds)");
+    private int watch(Screen screen) throws CliException {
+        if (!(intervalSeconds >= 0.1 && intervalSeconds <= 3_600)) {
+            throw new CliException(ExitCode.USAGE, "--every: " + intervalSeconds + " (must be 0.1 to 3600 seconds)");
         }
         if (count < 0) {
             throw new CliException(ExitCode.USAGE, "--count: " + count + " (must be 0 or more)");
         }
         int code = ExitCode.OK;
-        for (int picture = 0; count == 0 || picture < count; picture++) {
-            if (picture > 0) {
-                ActCommand.pause((long) (everySeconds * 1_000), "nothing is watched any more");
+        for (int iteration = 0; count == 0 || iteration < count; iteration++) {
+            if (iteration > 0) {
+                MutatingCommand.sleep((long) (intervalSeconds * 1_000), "nothing is watched any more");
             }
-            printHead(picture == 0);
-            code = next.print();
+            printHeader(iteration == 0);
+            code = screen.print();
             out().flush();
             if (out().checkError()) {
                 return code; // whoever read it has gone
@@ -77,32 +77,32 @@ final class WatchCommand extends ArbiterCommand {
         return code;
     }
 
-    private void printHead(boolean first) {
-        if (!hactl().forMachines()) {
-            boolean terminal = hactl().surroundings().terminal();
-            out().print(terminal ? CLEARED : first ? "" : "\n");
+    private void printHeader(boolean first) {
+        if (!hactl().isMachineOutput()) {
+            boolean terminal = hactl().context().terminal();
+            out().print(terminal ? CLEAR_SCREEN : first ? "" : "\n");
             out().println("At " + LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.SECONDS) + ", every "
-                    + everySeconds + " s" + (terminal ? "; Ctrl-C ends it" : ""));
+                    + intervalSeconds + " s" + (terminal ? "; Ctrl-C ends it" : ""));
             out().println();
         }
     }
 
-    private int picture(AdminClient client) throws CliException {
-        String wanted = group;
+    private int printStatus(AdminClient client) throws CliException {
+        String groupName = group;
         try {
-            return wanted == null
+            return groupName == null
                     ? show(client, "/v1/status", StatusView.class, status -> StatusCommand.print(hactl(), status))
                     : show(
                             client,
-                            "/v1/groups/" + segment(wanted),
+                            "/v1/groups/" + urlEncode(groupName),
                             GroupView.class,
                             view -> GroupCommand.Show.print(hactl(), view, false));
         } catch (CliException e) {
             if (e.exitCode() != ExitCode.UNREACHABLE) {
                 throw e;
             }
-            hactl().surroundings().err().println("hactl: " + e.getMessage());
-            hactl().surroundings().err().flush();
+            hactl().context().err().println("hactl: " + e.getMessage());
+            hactl().context().err().flush();
             return e.exitCode();
         }
     }

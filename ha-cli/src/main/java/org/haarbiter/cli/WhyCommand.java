@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-import org.haarbiter.admin.WhyView;
+import org.haarbiter.common.api.WhyView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -15,41 +15,41 @@ final class WhyCommand extends ArbiterCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        return show(client, "/v1/groups/" + segment(group) + "/why", WhyView.class, this::print);
+        return show(client, "/v1/groups/" + urlEncode(group) + "/why", WhyView.class, this::print);
     }
 
-    private static String proved(WhyView why) {
-        WhyView.Proof last = why.proved();
+    private static String describeLastSwitch(WhyView view) {
+        WhyView.CompletedSwitch last = view.proved();
         return last == null
                 ? "that a switch works wasn't proved within the last year: no other member has taken over (hactl drill "
-                        + why.group() + " --reason ...)"
-                : "last proved " + Moments.shown(last.wallMillis()) + ": " + last.to() + " took over from "
+                        + view.group() + " --reason ...)"
+                : "last proved " + TimeParser.format(last.wallMillis()) + ": " + last.to() + " took over from "
                         + last.from() + " after " + OutageFormat.summary(last.outage()) + "; " + last.kind()
                         + (last.drill() ? " (drill)" : "") + " by " + last.by();
     }
 
-    private void print(WhyView why) {
-        Paint paint = hactl().paint();
-        out().println(paint.bold("Group " + why.group()) + ": " + paint.state(why.state()));
-        out().println(why.summary());
+    private void print(WhyView view) {
+        TablePrinter printer = hactl().printer();
+        out().println(printer.bold("Group " + view.group()) + ": " + printer.state(view.state()));
+        out().println(view.summary());
         out().println();
-        new ProblemPrinter(hactl()).print(why.problems());
-        out().println(paint.bold("PROTECTION"));
-        why.protections().forEach(sentence -> out().println("  - " + sentence));
-        if (!why.state().equals("not-adopted")) {
-            out().println("  - " + proved(why));
+        new ProblemPrinter(hactl()).print(view.problems());
+        out().println(printer.bold("PROTECTION"));
+        view.protections().forEach(message -> out().println("  - " + message));
+        if (!view.state().equals("not-adopted")) {
+            out().println("  - " + describeLastSwitch(view));
         }
-        if (!why.figures().isEmpty()) {
+        if (!view.figures().isEmpty()) {
             out().println();
-            out().println(paint.bold("POSITIONS"));
-            why.figures().forEach(sentence -> out().println("  - " + sentence));
+            out().println(printer.bold("POSITIONS"));
+            view.figures().forEach(message -> out().println("  - " + message));
         }
         out().println();
-        out().println(paint.bold("RULES")
+        out().println(printer.bold("RULES")
                 + ", in the order in which they are asked; the first that acts or holds ends it");
-        int width = why.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
-        for (WhyView.RuleView rule : why.rules()) {
-            out().println("  " + pad(rule.rule(), width) + "  " + paint.state(pad(rule.outcome(), 9)) + "  "
+        int width = view.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
+        for (WhyView.RuleView rule : view.rules()) {
+            out().println("  " + pad(rule.rule(), width) + "  " + printer.state(pad(rule.outcome(), 9)) + "  "
                     + rule.sentence());
             if (rules) {
                 out().println("  " + pad("", width) + "  " + rule.does());

@@ -8,7 +8,7 @@ import org.snakeyaml.engine.v2.common.FlowStyle;
 
 /** JSON as YAML. */
 final class YamlText {
-    private static final int NEVER_FOLDED = Integer.MAX_VALUE;
+    private static final int UNLIMITED_WIDTH = Integer.MAX_VALUE;
 
     private YamlText() {}
 
@@ -29,7 +29,7 @@ final class YamlText {
         return new Dump(DumpSettings.builder()
                         .setDefaultFlowStyle(FlowStyle.BLOCK)
                         .setExplicitStart(true)
-                        .setWidth(NEVER_FOLDED)
+                        .setWidth(UNLIMITED_WIDTH)
                         .build())
                 .dumpToString(value);
     }

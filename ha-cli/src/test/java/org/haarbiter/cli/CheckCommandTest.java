@@ -7,9 +7,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -24,14 +24,14 @@ class CheckCommandTest {
     @TempDir
     private Path directory;
 
-    private ArbiterOfOne arbiter;
+    private SingleNodeArbiter arbiter;
 
     @BeforeEach
     void start() throws IOException {
-        arbiter = ArbiterOfOne.withOrders();
+        arbiter = SingleNodeArbiter.withOrders();
         arbiter.allMastersReachable = true;
         arbiter.addGroup("carts", 2);
-        arbiter.settle();
+        arbiter.converge();
     }
 
     @AfterEach
@@ -39,13 +39,13 @@ class CheckCommandTest {
         arbiter.close();
     }
 
-    private Result hactl(String... arguments) {
-        return Result.of(directory, Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
+    private HactlResult hactl(String... arguments) {
+        return HactlResult.run(directory, Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
     }
 
     @Test
-    void aHealthyFleetPasses() throws IOException {
-        Result result = hactl("check");
+    void healthyFleetPasses() throws IOException {
+        HactlResult result = hactl("check");
 
         assertThat(result.code()).as(result.toString()).isZero();
         assertThat(result.out())
@@ -55,7 +55,7 @@ class CheckCommandTest {
     }
 
     @Test
-    void theExitCodeFollowsTheWorstSeverity() {
+    void exitCodeReflectsWorstSeverity() {
         arbiter.server("carts/db-2").problems = List.of(INFO);
         assertThat(hactl("check").code()).isZero();
         arbiter.server("carts/db-3").problems = List.of(WARNING);
@@ -90,9 +90,9 @@ class CheckCommandTest {
     }
 
     @Test
-    void problemsOfTheMastersAndTheFleetCountForEveryGroup() {
+    void masterAndFleetProblemsApplyToEveryGroup() {
         arbiter.allMastersReachable = false;
-        Result oneGroup = hactl("check", "orders");
+        HactlResult oneGroup = hactl("check", "orders");
         assertThat(oneGroup.code()).isEqualTo(ExitCode.WARNING);
         assertThat(oneGroup.out()).contains("MASTER_UNREACHABLE m3: ").doesNotContain("carts");
 
@@ -102,10 +102,10 @@ class CheckCommandTest {
     }
 
     @Test
-    void aSitePauseCountsOnlyForTheGroupsThatItPauses() {
+    void sitePauseAffectsOnlyPausedGroups() {
         arbiter.addGroup("mail", 3);
         arbiter.server("mail/db-1").site = "south";
-        arbiter.settle();
+        arbiter.converge();
         assertThat(hactl("pause", "--site", "south", "--reason=a test").code()).isZero();
 
         assertThat(hactl("check", "mail").code()).isEqualTo(ExitCode.CRITICAL);
@@ -113,11 +113,11 @@ class CheckCommandTest {
     }
 
     @Test
-    void aCooldownIsReported() {
+    void reportsCooldown() {
         arbiter.server("orders/db-1").state = ServerState.DEAD;
-        arbiter.settle();
+        arbiter.converge();
         arbiter.server("orders/db-1").state = ServerState.RUNNING;
-        arbiter.settle();
+        arbiter.converge();
 
         assertThat(hactl("check", "orders").out()).contains("FAILOVER_COOLDOWN orders: ");
         hactl("ack", "orders", "--reason=a test");
@@ -125,13 +125,13 @@ class CheckCommandTest {
     }
 
     @Test
-    void anUnreadableGroupHidesNoProblem() {
+    void unreadableGroupDoesNotHideProblems() {
         arbiter.unreadableGroup = "carts";
         assertThat(hactl("check").code()).isEqualTo(ExitCode.WARNING);
 
         arbiter.server("carts/db-2").problems = List.of(INFO);
         arbiter.server("orders/db-1").problems = List.of(CRITICAL);
-        Result result = hactl("check");
+        HactlResult result = hactl("check");
 
         assertThat(result.code()).isEqualTo(ExitCode.CRITICAL);
         assertThat(result.out())
@@ -140,16 +140,16 @@ class CheckCommandTest {
     }
 
     @Test
-    void withoutALeaderItReportsWhatOneMasterKnows() {
-        arbiter.leads = false;
-        Result result = hactl("check", "--timeout", "3");
+    void reportsLocalStateWithoutLeader() {
+        arbiter.isLeader = false;
+        HactlResult result = hactl("check", "--timeout", "3");
 
         assertThat(result.code()).isEqualTo(ExitCode.NO_LEADER);
         assertThat(result.out()).contains("critical NO_LEADER", "orders").doesNotContain("CHECK_INCOMPLETE");
     }
 
     @Test
-    void statusShowsOnlyTheWorstProblemsAndCheckShowsAll() {
+    void statusShowsWorstProblemsAndCheckShowsAll() {
         for (int i = 0; i < StatusCommand.MAX_PROBLEMS; i++) {
             arbiter.addGroup("g" + i, 10 + i);
             arbiter.server("g" + i + "/db-2").problems = List.of(WARNING);

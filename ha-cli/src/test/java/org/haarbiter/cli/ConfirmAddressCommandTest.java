@@ -9,10 +9,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.AddressChange;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.api.AddressChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -22,17 +22,17 @@ class ConfirmAddressCommandTest {
     @TempDir
     private Path directory;
 
-    private ArbiterOfOne arbiter;
+    private SingleNodeArbiter arbiter;
 
     /** The members db-N of orders are at 127.0.1.N, and those of users at 127.0.2.N. Both db-3 are in the south. */
     @BeforeEach
     void start() throws IOException {
-        arbiter = new ArbiterOfOne();
+        arbiter = new SingleNodeArbiter();
         arbiter.addGroup("orders", 1);
         arbiter.addGroup("users", 2);
         arbiter.server("orders/db-3").site = "south";
         arbiter.server("users/db-3").site = "south";
-        arbiter.settle();
+        arbiter.converge();
     }
 
     @AfterEach
@@ -41,16 +41,16 @@ class ConfirmAddressCommandTest {
     }
 
     private void move(String server, String host) {
-        arbiter.server(server).address = new Endpoint(host, 3306);
+        arbiter.server(server).address = new HostPort(host, 3306);
     }
 
-    private Result hactl(String typed, String... arguments) {
-        return Result.of(directory, Map.of("HA_MASTERS", arbiter.address()), typed, !typed.isEmpty(), arguments);
+    private HactlResult hactl(String input, String... arguments) {
+        return HactlResult.run(directory, Map.of("HA_MASTERS", arbiter.address()), input, !input.isEmpty(), arguments);
     }
 
-    private Result confirm(String typed, String... arguments) {
+    private HactlResult confirm(String input, String... arguments) {
         return hactl(
-                typed,
+                input,
                 Stream.concat(
                                 Stream.of("member", "confirm-address", "--no-color", "--reason=new network"),
                                 Stream.of(arguments))
@@ -59,12 +59,12 @@ class ConfirmAddressCommandTest {
 
     private List<String> hosts(String group) throws Exception {
         return arbiter.group(group, false).get().members().stream()
-                .map(member -> Endpoint.parse(member.place().address()).host())
+                .map(member -> HostPort.parse(member.place().address()).host())
                 .toList();
     }
 
     @Test
-    void showsTheAddressesAndAsksFirst() throws Exception {
+    void showsAddressesAndRequiresConfirmation() throws Exception {
         move("orders/db-2", "10.0.0.2");
         move("orders/db-3", "10.0.0.3");
 
@@ -74,7 +74,7 @@ class ConfirmAddressCommandTest {
         assertThat(confirm("no\n", "orders").code()).isEqualTo(ExitCode.USAGE);
         assertThat(hosts("orders")).containsExactly("127.0.1.1", "127.0.1.2", "127.0.1.3");
 
-        Result result = confirm("yes\n", "orders", "db-2");
+        HactlResult result = confirm("yes\n", "orders", "db-2");
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(hosts("orders")).containsExactly("127.0.1.1", "10.0.0.2", "127.0.1.3");
@@ -83,7 +83,7 @@ class ConfirmAddressCommandTest {
     }
 
     @Test
-    void selectsASiteOrEverything() throws Exception {
+    void selectsBySiteOrAll() throws Exception {
         move("orders/db-1", "10.0.1.1");
         move("orders/db-3", "10.0.1.3");
         move("users/db-3", "10.0.2.3");
@@ -94,7 +94,7 @@ class ConfirmAddressCommandTest {
         assertThat(hosts("orders")).containsExactly("127.0.1.1", "127.0.1.2", "10.0.1.3");
         assertThat(confirm("", "--all", "--yes").out()).contains("1 of 1 group(s)");
         assertThat(arbiter.group("orders", false).get().epoch()).isEqualTo(1);
-        assertThat(arbiter.server("orders/db-2").source).isEqualTo(new Endpoint("10.0.1.1", 3306));
+        assertThat(arbiter.server("orders/db-2").source).isEqualTo(new HostPort("10.0.1.1", 3306));
         assertThat(confirm("", "--all", "--yes").out()).contains("No member reports a new address.");
     }
 
@@ -113,14 +113,14 @@ class ConfirmAddressCommandTest {
     }
 
     @Test
-    void aCollisionRejectsOnlyItsGroup() throws Exception {
+    void collisionRejectsOnlyAffectedGroup() throws Exception {
         move("orders/db-2", "127.0.2.1");
         move("orders/db-3", "10.0.1.3");
         move("users/db-3", "10.0.2.3");
 
-        Result result = confirm("", "--all", "--yes");
+        HactlResult result = confirm("", "--all", "--yes");
 
-        assertThat(result.code()).isEqualTo(ExitCode.REFUSED);
+        assertThat(result.code()).isEqualTo(ExitCode.REJECTED);
         assertThat(result.err()).contains("also be the address of db-1 of group 'users'");
         assertThat(hosts("orders")).containsExactly("127.0.1.1", "127.0.1.2", "127.0.1.3");
         assertThat(hosts("users")).contains("10.0.2.3");
@@ -135,7 +135,7 @@ class ConfirmAddressCommandTest {
                 .contains("orders/db-2 and users/db-2 both report 10.0.0.9:3306");
         assertThat(confirm("", "orders", "db-2=10.0.0.8:3306", "--yes").err())
                 .contains("reports 10.0.0.9:3306, not 10.0.0.8:3306");
-        assertThat(confirm("", "orders", "db-3", "--yes").code()).isEqualTo(ExitCode.REFUSED);
+        assertThat(confirm("", "orders", "db-3", "--yes").code()).isEqualTo(ExitCode.REJECTED);
         assertThat(confirm("", "orders", "db-3", "--yes").err()).contains("'hactl check orders' says why");
         assertThat(confirm("", "orders", "db-2", "db-2", "--yes").code()).isEqualTo(ExitCode.USAGE);
         assertThat(confirm("", "orders", "--all", "--yes").code()).isEqualTo(ExitCode.USAGE);
@@ -147,22 +147,22 @@ class ConfirmAddressCommandTest {
     }
 
     @Test
-    void theMastersAcceptOnlyTheAddressesThatWereShown() throws Exception {
-        AddressChange shown = new AddressChange("db-2", "", "127.0.1.2:3306", "10.0.0.2:3306");
+    void mastersAcceptOnlyDisplayedAddresses() throws Exception {
+        AddressChange change = new AddressChange("db-2", "", "127.0.1.2:3306", "10.0.0.2:3306");
         move("orders/db-2", "10.6.6.6");
-        assertThat(send(shown).sentence()).contains("reports 10.6.6.6:3306");
+        assertThat(send(change).sentence()).contains("reports 10.6.6.6:3306");
 
         move("orders/db-2", "10.0.0.2");
-        assertThat(send(new AddressChange("db-2", "", "10.1.1.1:3306", shown.to()))
+        assertThat(send(new AddressChange("db-2", "", "10.1.1.1:3306", change.to()))
                         .sentence())
                 .contains("the recorded address of db-2 is 127.0.1.2:3306");
-        assertThatThrownBy(() -> send(shown, shown)).hasMessageContaining("db-2 is listed twice");
+        assertThatThrownBy(() -> send(change, change)).hasMessageContaining("db-2 is listed twice");
         assertThatThrownBy(this::send).hasMessageContaining("must be at least one");
-        assertThat(send(shown).accepted()).isTrue();
+        assertThat(send(change).accepted()).isTrue();
     }
 
     private CommandResult send(AddressChange... changes) throws Exception {
-        return arbiter.command(new Act.ConfirmAddresses("orders", List.of(changes), "ann", "new network"))
+        return arbiter.execute(new AdminCommand.ConfirmAddresses("orders", List.of(changes), "ann", "new network"))
                 .get();
     }
 }

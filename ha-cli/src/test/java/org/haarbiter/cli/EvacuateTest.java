@@ -18,16 +18,16 @@ class EvacuateTest {
     @TempDir
     private Path directory;
 
-    private ArbiterOfOne arbiter;
+    private SingleNodeArbiter arbiter;
 
     /** The group orders has a member in the south, items has none. */
     @BeforeEach
     void start() throws IOException {
-        arbiter = new ArbiterOfOne();
+        arbiter = new SingleNodeArbiter();
         arbiter.addGroup("orders", 1);
         arbiter.addGroup("items", 2);
         arbiter.server("orders/db-3").site = "south";
-        arbiter.settle();
+        arbiter.converge();
     }
 
     @AfterEach
@@ -35,22 +35,22 @@ class EvacuateTest {
         arbiter.close();
     }
 
-    private Result hactl(String... arguments) {
-        return Result.of(directory, Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
+    private HactlResult hactl(String... arguments) {
+        return HactlResult.run(directory, Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
     }
 
     @Test
-    void aSiteIsLookedAtEvacuatedAndReturnedTo() throws IOException {
-        Result dry = hactl("evacuate", "north", "--dry-run");
-        assertThat(dry.code()).as(dry.err()).isZero();
-        assertThat(dry.out()).isEqualTo("""
+    void previewsEvacuatesAndFailsBackSite() throws IOException {
+        HactlResult dryRun = hactl("evacuate", "north", "--dry-run");
+        assertThat(dryRun.code()).as(dryRun.err()).isZero();
+        assertThat(dryRun.out()).isEqualTo("""
                 GROUP   PRIORITY  PRIMARY  GOES TO  CAN'T BE MOVED
                 items   5         db-1     -        it has no member outside north
                 orders  5         db-1     db-3     -
                 """);
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
 
-        Result evacuated = hactl("evacuate", "north", "--yes", REASON);
+        HactlResult evacuated = hactl("evacuate", "north", "--yes", REASON);
         assertThat(evacuated.out()).contains("  1/2  orders: db-3 takes writes");
         assertThat(evacuated.code()).isEqualTo(ExitCode.INCOMPLETE);
         assertThat(evacuated.err())
@@ -66,15 +66,15 @@ class EvacuateTest {
                                 + " no member outside north");
         assertThat(hactl("switchover", "orders", "--to", "db-1", REASON).err()).contains("which is evacuated");
 
-        Result returned = hactl("return", "north", "--yes", REASON);
-        assertThat(returned.code()).as(returned.err()).isZero();
-        assertThat(returned.out()).contains("1 group(s) come back", "  1/1  orders: db-1 takes writes");
+        HactlResult failback = hactl("return", "north", "--yes", REASON);
+        assertThat(failback.code()).as(failback.err()).isZero();
+        assertThat(failback.out()).contains("1 group(s) come back", "  1/1  orders: db-1 takes writes");
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
         assertThat(hactl("log").out()).contains("return-started", "evacuation-started");
     }
 
     @Test
-    void theMovingCanBeStoppedAndTheGroupsCanStay() throws IOException {
+    void evacuationCanBeStoppedWithoutFailback() throws IOException {
         assertThat(hactl("evacuate", "north", "--yes", "--no-wait", REASON).code())
                 .isZero();
         assertThat(hactl("evacuate", "north", "--stop", REASON).out()).contains("no further group is moved");
@@ -87,8 +87,8 @@ class EvacuateTest {
     }
 
     @Test
-    void whatIsWrongIsSaidAndNothingIsMoved() {
-        Result unknown = hactl("evacuate", "east", "--dry-run");
+    void invalidRequestMovesNothing() {
+        HactlResult unknown = hactl("evacuate", "east", "--dry-run");
         assertThat(unknown.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(unknown.err()).contains("no member of any group is in a site 'east' (known: north, south)");
         assertThat(hactl("evacuate", "north", "--yes").err()).contains("--reason: missing");
@@ -100,7 +100,7 @@ class EvacuateTest {
     }
 
     @Test
-    void aSiteIsPausedAndResumed() {
+    void pausesAndResumesSite() {
         assertThat(hactl("pause", "--site", "north", "--for", "2h", REASON).out())
                 .isEqualTo("the groups whose primary is in site north are paused for 7200 s\n");
         assertThat(hactl("status").out())

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -15,13 +15,13 @@ class ExplainCommandTest {
     @TempDir
     private Path directory;
 
-    private Result hactl(String... arguments) {
-        return Result.of(directory, Map.of(), "", false, arguments);
+    private HactlResult hactl(String... arguments) {
+        return HactlResult.run(directory, Map.of(), "", false, arguments);
     }
 
     @Test
     void printsOneEntryInAnyLetterCase() {
-        Result result = hactl("explain", "GROUP_ADOPTED_TWICE");
+        HactlResult result = hactl("explain", "GROUP_ADOPTED_TWICE");
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
@@ -34,7 +34,7 @@ class ExplainCommandTest {
 
     @Test
     void suggestsSimilarCodes() {
-        Result typo = hactl("explain", "REBIULD_REQUIRED");
+        HactlResult typo = hactl("explain", "REBIULD_REQUIRED");
 
         assertThat(typo.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(typo.out()).isEmpty();

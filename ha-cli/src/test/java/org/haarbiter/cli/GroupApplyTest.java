@@ -22,13 +22,13 @@ class GroupApplyTest {
     @TempDir
     private Path directory;
 
-    private ArbiterOfOne arbiter;
+    private SingleNodeArbiter arbiter;
 
     @BeforeEach
     void start() throws IOException {
-        arbiter = ArbiterOfOne.withOrders();
+        arbiter = SingleNodeArbiter.withOrders();
         arbiter.addGroup("items", 2);
-        arbiter.settle();
+        arbiter.converge();
     }
 
     @AfterEach
@@ -36,8 +36,8 @@ class GroupApplyTest {
         arbiter.close();
     }
 
-    private Result hactl(String... arguments) {
-        return Result.of(directory, Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
+    private HactlResult hactl(String... arguments) {
+        return HactlResult.run(directory, Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
     }
 
     private String file(String name, String content) throws IOException {
@@ -45,7 +45,7 @@ class GroupApplyTest {
     }
 
     @Test
-    void groupsBecomeWhatAFileSaysAndNothingElse() throws IOException {
+    void appliesExactlyTheFileSettings() throws IOException {
         String file = file("groups.yaml", """
                 defaults: {priority: 3}
                 groups:
@@ -59,10 +59,10 @@ class GroupApplyTest {
                   items:
                 """);
 
-        Result dry = hactl("group", "apply", "-f", file, "--dry-run");
+        HactlResult dryRun = hactl("group", "apply", "-f", file, "--dry-run");
 
-        assertThat(dry.code()).as(dry.err()).isZero();
-        assertThat(dry.out()).isEqualTo("""
+        assertThat(dryRun.code()).as(dryRun.err()).isZero();
+        assertThat(dryRun.out()).isEqualTo("""
                 Group items
                   ~ priority: 5 -> 3
                 Group orders
@@ -75,7 +75,7 @@ class GroupApplyTest {
                 """);
         assertThat(hactl("group", "show", "orders").out()).contains("lossless");
 
-        Result applied = hactl("group", "apply", "--file", file, REASON);
+        HactlResult applied = hactl("group", "apply", "--file", file, REASON);
 
         assertThat(applied.code()).as(applied.err()).isZero();
         assertThat(applied.out()).endsWith("2 group(s): 2 changed, 0 were so already\n");
@@ -90,26 +90,26 @@ class GroupApplyTest {
     }
 
     @Test
-    void theSampleCanBeRead() {
+    void readsSampleFile() {
         assertThat(GroupFile.read(List.of(Path.of("..", "conf", "groups.yaml"))))
                 .hasSize(3);
     }
 
     @Test
-    void classesThatAFileNoLongerNamesGo() throws IOException {
+    void removesTrafficClassesMissingFromFile() throws IOException {
         hactl("class", "set", "orders", "old", "--follow", "replicas", REASON);
-        String silent = file("silent.yaml", "groups: {orders: {priority: 5}}");
-        String none = file("none.yaml", "groups: {orders: {classes: {new: {follow: primary}}}}");
+        String withoutClasses = file("silent.yaml", "groups: {orders: {priority: 5}}");
+        String otherClasses = file("none.yaml", "groups: {orders: {classes: {new: {follow: primary}}}}");
 
-        assertThat(hactl("group", "apply", "-f", silent, REASON).out()).contains("0 changed");
-        assertThat(hactl("group", "apply", "-f", none, REASON).out())
+        assertThat(hactl("group", "apply", "-f", withoutClasses, REASON).out()).contains("0 changed");
+        assertThat(hactl("group", "apply", "-f", otherClasses, REASON).out())
                 .contains("+ class new: follows primary", "- class old: follows replicas", "1 changed");
         assertThat(hactl("group", "show", "orders", "-o", "json").json().at("/settings/classes"))
                 .hasSize(1);
     }
 
     @Test
-    void everyMistakeOfEveryFileIsNamedAndNothingIsChanged() throws IOException {
+    void reportsAllErrorsAndChangesNothing() throws IOException {
         Path files = Files.createDirectory(directory.resolve("groups"));
         Files.writeString(files.resolve("a.yaml"), """
                 groups:
@@ -126,7 +126,7 @@ class GroupApplyTest {
                   accounts_: {durability: bounded, max-lag-millis: 0, max-lag-transactions: 0}
                 """);
 
-        Result result = hactl("group", "apply", "-f", files.toString(), REASON);
+        HactlResult result = hactl("group", "apply", "-f", files.toString(), REASON);
 
         assertThat(result.code()).isEqualTo(2);
         assertThat(result.err())
@@ -141,16 +141,16 @@ class GroupApplyTest {
     }
 
     @Test
-    void aGroupThatIsNotThereKeepsAllFromChanging() throws IOException {
+    void unknownGroupPreventsAllChanges() throws IOException {
         String file = file("groups.yaml", "groups: {orders: {priority: 1}, users: {priority: 2}}");
-        String again = file("again.yaml", "groups: {orders: {priority: 2}}");
+        String duplicate = file("again.yaml", "groups: {orders: {priority: 2}}");
 
-        Result result = hactl("group", "apply", "-f", file, REASON);
+        HactlResult result = hactl("group", "apply", "-f", file, REASON);
 
         assertThat(result.code()).isEqualTo(5);
         assertThat(result.err()).contains("users").contains("nothing was changed");
         assertThat(hactl("log").out()).doesNotContain("policy-changed");
-        assertThat(hactl("group", "apply", "-f", file, "-f", again, REASON).err())
+        assertThat(hactl("group", "apply", "-f", file, "-f", duplicate, REASON).err())
                 .contains("groups.orders: it stands in " + file + " too");
         assertThat(hactl("group", "apply", "-f", file).err()).contains("--reason: missing");
         assertThat(hactl("group", "apply", "-f", directory.resolve("none.yaml").toString(), REASON)
@@ -162,14 +162,14 @@ class GroupApplyTest {
     }
 
     @Test
-    void aRefusalIsToldAndTheOtherGroupsAreChanged() throws IOException {
+    void reportsRejectionAndAppliesOtherGroups() throws IOException {
         String file = file("groups.yaml", """
                 groups:
                   items: {durability: bounded, max-lag-millis: 100}
                   orders: {priority: 1}
                 """);
 
-        Result result = hactl("group", "apply", "-f", file, REASON);
+        HactlResult result = hactl("group", "apply", "-f", file, REASON);
 
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.out())
@@ -181,8 +181,8 @@ class GroupApplyTest {
                 .isEmpty();
     }
 
-    private Result edit(String editor) {
-        return Result.of(
+    private HactlResult edit(String editor) {
+        return HactlResult.run(
                 directory,
                 Map.of("HA_MASTERS", arbiter.address(), "EDITOR", editor),
                 "",
@@ -194,14 +194,14 @@ class GroupApplyTest {
     }
 
     @Test
-    void aGroupBecomesWhatWasSavedInAnEditor() throws IOException {
+    void editAppliesSavedSettings() throws IOException {
         hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "any", REASON);
 
-        Result same = edit("true");
-        assertThat(same.code()).as(same.err()).isZero();
-        assertThat(same.out()).isEqualTo("1 group(s): 0 changed, 1 were so already\n");
+        HactlResult unchanged = edit("true");
+        assertThat(unchanged.code()).as(unchanged.err()).isZero();
+        assertThat(unchanged.out()).isEqualTo("1 group(s): 0 changed, 1 were so already\n");
 
-        Result changed = edit("sed -i -e 's/priority: 5/priority: 2/' -e 's/fall-back: any/fall-back: none/'");
+        HactlResult changed = edit("sed -i -e 's/priority: 5/priority: 2/' -e 's/fall-back: any/fall-back: none/'");
         assertThat(changed.code()).as(changed.err()).isZero();
         assertThat(changed.out())
                 .contains(
@@ -210,17 +210,17 @@ class GroupApplyTest {
                         "1 changed");
 
         assertThat(edit("false").err()).contains("the editor 'false' ended with 1; nothing was changed");
-        Result wrong = edit("sed -i 's/priority: 2/priority: 20/'");
-        assertThat(wrong.code()).isEqualTo(2);
-        assertThat(wrong.err()).contains("priority: 20 (must be 1 to 9)").contains("nothing was changed");
-        assertThat(kept(wrong)).contains("priority: 20");
-        Result other = edit("sed -i 's/orders:/items:/'");
-        assertThat(other.err()).contains("groups: items (must be orders)");
-        assertThat(kept(other)).contains("items:");
+        HactlResult invalid = edit("sed -i 's/priority: 2/priority: 20/'");
+        assertThat(invalid.code()).isEqualTo(2);
+        assertThat(invalid.err()).contains("priority: 20 (must be 1 to 9)").contains("nothing was changed");
+        assertThat(readSavedDraft(invalid)).contains("priority: 20");
+        HactlResult renamed = edit("sed -i 's/orders:/items:/'");
+        assertThat(renamed.err()).contains("groups: items (must be orders)");
+        assertThat(readSavedDraft(renamed)).contains("items:");
     }
 
     /** What was saved, as the file has it of which hactl speaks; it goes. */
-    private static String kept(Result result) throws IOException {
+    private static String readSavedDraft(HactlResult result) throws IOException {
         Matcher file = Pattern.compile("kept for hactl group apply -f (\\S+)").matcher(result.err());
         assertThat(file.find()).as(result.err()).isTrue();
         Path path = Path.of(file.group(1));

@@ -34,16 +34,16 @@ import java.util.function.BooleanSupplier;
 import java.util.logging.Logger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.TestAuthority;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.master.admin.Access;
-import org.haarbiter.master.admin.Role;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.master.admin.AccessRole;
+import org.haarbiter.master.admin.Authorizer;
 import org.haarbiter.master.admin.TokenFile;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -59,39 +59,45 @@ class HactlAccessTest {
     private static Path keys;
 
     private static TlsSettings master = new TlsSettings(Path.of(""), Path.of(""), Path.of(""), true);
-    private static TlsSettings wendy = master;
-    private static TlsSettings nora = master;
-    private static TlsSettings boss = master;
+    private static TlsSettings viewer = master;
+    private static TlsSettings noRole = master;
+    private static TlsSettings admin = master;
     private static TlsSettings agent = master;
-    private static TlsSettings stranger = master;
+    private static TlsSettings untrusted = master;
 
     @TempDir
     private Path directory;
 
-    private ArbiterOfOne arbiter;
+    private SingleNodeArbiter arbiter;
     private Path tokens;
 
     @BeforeAll
     static void issueCertificates() throws Exception {
-        TestAuthority ours = new TestAuthority(keys, "ours");
-        master = ours.issue("m1", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/master/m1");
-        wendy = ours.issue("wendy", "EC", "email:wendy@example.org");
-        nora = ours.issue("nora", "EC", "email:nora@example.org");
-        boss = ours.issue("boss", "EC", "email:boss@example.org");
+        TestCa ca = new TestCa(keys, "ours");
+        master = ca.issue("m1", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/master/m1");
+        viewer = ca.issue("wendy", "EC", "email:wendy@example.org");
+        noRole = ca.issue("nora", "EC", "email:nora@example.org");
+        admin = ca.issue("boss", "EC", "email:boss@example.org");
         // As a company's authority may issue it for a host of the people who have a role.
-        agent = ours.issue("agent", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/db-1,email:wendy@example.org");
-        stranger = new TestAuthority(keys, "theirs").issue("wendy", "EC", "email:wendy@example.org");
+        agent = ca.issue("agent", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/db-1,email:wendy@example.org");
+        untrusted = new TestCa(keys, "theirs").issue("wendy", "EC", "email:wendy@example.org");
     }
 
     @BeforeEach
     void start() throws Exception {
         tokens = directory.resolve("tokens");
         write(tokens, "# who\nci operator " + hash(TOKEN) + "\n");
-        arbiter = ArbiterOfOne.withOrders(
-                Tls.load(master),
-                Access.of(
-                        Tls.load(master).rules(),
-                        new TreeMap<>(Map.of("wendy@example.org", Role.VIEWER, "boss", Role.ADMIN, "m1", Role.ADMIN)),
+        arbiter = SingleNodeArbiter.withOrders(
+                TlsContext.load(master),
+                Authorizer.of(
+                        TlsContext.load(master).rules(),
+                        new TreeMap<>(Map.of(
+                                "wendy@example.org",
+                                AccessRole.VIEWER,
+                                "boss",
+                                AccessRole.ADMIN,
+                                "m1",
+                                AccessRole.ADMIN)),
                         new TokenFile(tokens, Ticker.SYSTEM),
                         false,
                         Set.of()));
@@ -112,15 +118,18 @@ class HactlAccessTest {
                 .formatHex(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
     }
 
-    private Result as(TlsSettings who, String... arguments) {
+    private HactlResult runAs(TlsSettings identity, String... arguments) {
         List<String> all = new ArrayList<>(List.of(arguments));
         all.addAll(List.of(
-                "--cert", who.certificate().toString(), "--key", who.key().toString()));
+                "--cert",
+                identity.certificate().toString(),
+                "--key",
+                identity.key().toString()));
         return hactl(all.toArray(String[]::new));
     }
 
-    private Result hactl(String... arguments) {
-        Result result = Result.of(
+    private HactlResult hactl(String... arguments) {
+        HactlResult result = HactlResult.run(
                 directory,
                 Map.of("HA_MASTERS", arbiter.address(), "HA_CA", master.ca().toString()),
                 "",
@@ -130,7 +139,7 @@ class HactlAccessTest {
         return result;
     }
 
-    private Result byToken(String token, String... arguments) throws Exception {
+    private HactlResult runWithToken(String token, String... arguments) throws Exception {
         Path file = directory.resolve("token");
         write(file, token + "\n");
         List<String> all = new ArrayList<>(List.of(arguments));
@@ -140,24 +149,24 @@ class HactlAccessTest {
 
     /** Netty quotes what isn't TLS in hexadecimal, which anybody reads back. */
     @Test
-    void onlyAnAdminTakesABackup() throws Exception {
+    void backupRequiresAdmin() throws Exception {
         Path file = directory.resolve("backup.json");
-        assertThat(as(wendy, "backup", file.toString()).code()).isEqualTo(ExitCode.NOT_ALLOWED);
-        assertThat(byToken(TOKEN, "backup", file.toString()).code()).isEqualTo(ExitCode.NOT_ALLOWED);
+        assertThat(runAs(viewer, "backup", file.toString()).code()).isEqualTo(ExitCode.NOT_ALLOWED);
+        assertThat(runWithToken(TOKEN, "backup", file.toString()).code()).isEqualTo(ExitCode.NOT_ALLOWED);
         assertThat(file).doesNotExist();
-        assertThat(as(boss, "backup", file.toString()).code()).isZero();
+        assertThat(runAs(admin, "backup", file.toString()).code()).isZero();
         assertThat(file).isNotEmptyFile();
     }
 
     @Test
-    void aTokenThatIsSentInTheClearStandsInNoLog() throws Exception {
+    void plaintextTokenIsNotLogged() throws Exception {
         BlockingQueue<String> lines = new LinkedBlockingQueue<>();
-        Logger log = Logger.getLogger(PortLimits.class.getName());
+        Logger log = Logger.getLogger(ConnectionLimits.class.getName());
         log.setFilter(line -> lines.add(line.getMessage()));
         try {
             Path file = directory.resolve("token");
             write(file, TOKEN + "\n");
-            Result result = Result.of(
+            HactlResult result = HactlResult.run(
                     directory,
                     Map.of("HA_MASTERS", arbiter.address()),
                     "",
@@ -174,12 +183,15 @@ class HactlAccessTest {
 
     /** Whoever has its key, and its host, could otherwise be given the tokens of people who think that they ask a master there. */
     @Test
-    void anAgentIsAskedNothing() throws Exception {
+    void sendsNothingToAgentCertificate() throws Exception {
         arbiter.close();
-        arbiter = ArbiterOfOne.withOrders(
-                Tls.load(agent), Access.of(Tls.load(master).rules(), new TreeMap<>(), null, false, Set.of()));
-        for (String act : List.of("status", "pause")) {
-            Result result = act.equals("status") ? byToken(TOKEN, act) : byToken(TOKEN, act, "orders", REASON);
+        arbiter = SingleNodeArbiter.withOrders(
+                TlsContext.load(agent),
+                Authorizer.of(TlsContext.load(master).rules(), new TreeMap<>(), null, false, Set.of()));
+        for (String command : List.of("status", "pause")) {
+            HactlResult result = command.equals("status")
+                    ? runWithToken(TOKEN, command)
+                    : runWithToken(TOKEN, command, "orders", REASON);
             assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
             assertThat(result.err()).contains("an agent answers there", "nothing was sent");
         }
@@ -187,26 +199,28 @@ class HactlAccessTest {
 
     /** Java's HTTP client asks a second time by itself: whoever cuts a master's connection mustn't be given the token then. */
     @Test
-    void anAgentIsAskedNothingAfterAMastersConnectionIsCut() throws Exception {
-        List<String> heard = new CopyOnWriteArrayList<>();
-        try (ServerSocket port = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
-            Thread between = new Thread(() -> {
-                heard.add(request(port, master));
-                heard.add(request(port, agent));
+    void sendsNothingToAgentCertificateOnRetry() throws Exception {
+        List<String> requestLines = new CopyOnWriteArrayList<>();
+        try (ServerSocket listener = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
+            Thread interceptor = new Thread(() -> {
+                requestLines.add(readRequestLine(listener, master));
+                requestLines.add(readRequestLine(listener, agent));
             });
-            between.setDaemon(true);
-            between.start();
-            Result result = byToken(TOKEN, "status", "--masters", "127.0.0.1:" + port.getLocalPort());
+            interceptor.setDaemon(true);
+            interceptor.start();
+            HactlResult result = runWithToken(TOKEN, "status", "--masters", "127.0.0.1:" + listener.getLocalPort());
             assertThat(result.err()).contains("an agent answers there", "nothing was sent");
-            between.join(10_000);
+            interceptor.join(10_000);
         }
-        assertThat(heard).containsExactly("GET /v1/status HTTP/1.1", "");
+        assertThat(requestLines).containsExactly("GET /v1/status HTTP/1.1", "");
     }
 
     /** The first line of what a caller sends; empty where he sends nothing. */
-    private static String request(ServerSocket port, TlsSettings shown) {
-        try (SSLSocket caller = (SSLSocket)
-                Tls.load(shown).renewedServer().getSocketFactory().createSocket(port.accept(), null, true)) {
+    private static String readRequestLine(ServerSocket listener, TlsSettings identity) {
+        try (SSLSocket caller = (SSLSocket) TlsContext.load(identity)
+                .reloadingServerContext()
+                .getSocketFactory()
+                .createSocket(listener.accept(), null, true)) {
             caller.setUseClientMode(false);
             return String.valueOf(
                     new BufferedReader(new InputStreamReader(caller.getInputStream(), StandardCharsets.UTF_8))
@@ -217,59 +231,59 @@ class HactlAccessTest {
     }
 
     @Test
-    void aViewerReadsAndIsToldWhatAnActNeeds() {
-        Result status = as(wendy, "status");
+    void viewerCanReadButNotRunCommands() {
+        HactlResult status = runAs(viewer, "status");
         assertThat(status.code()).as(status.err()).isZero();
         assertThat(status.out()).contains("orders");
-        Result pause = as(wendy, "pause", "orders", REASON);
+        HactlResult pause = runAs(viewer, "pause", "orders", REASON);
         assertThat(pause.code()).isEqualTo(7);
         assertThat(pause.err())
                 .isEqualTo("hactl: not allowed: wendy@example.org is a viewer, and pause needs an operator\n");
-        assertThat(as(wendy, "pause", "orders", REASON, "-o", "json").out()).contains("\"error\":\"forbidden\"");
-        assertThat(as(wendy, "status").out()).doesNotContain("paused");
+        assertThat(runAs(viewer, "pause", "orders", REASON, "-o", "json").out()).contains("\"error\":\"forbidden\"");
+        assertThat(runAs(viewer, "status").out()).doesNotContain("paused");
     }
 
     @Test
-    void agentsAndMastersHaveNoRoleWhateverTheyAreCalled() {
-        Result stolen = as(agent, "status");
+    void agentAndMasterCertificatesHaveNoRole() {
+        HactlResult stolen = runAs(agent, "status");
         assertThat(stolen.code()).isEqualTo(7);
         assertThat(stolen.err()).contains("the certificate is that of an agent");
-        assertThat(as(master, "status").err()).contains("the certificate is that of a master");
+        assertThat(runAs(master, "status").err()).contains("the certificate is that of a master");
     }
 
     @Test
-    void anOperatorActsUnderTheNameThatTheTokenProves() throws Exception {
-        assertThat(byToken(TOKEN, "pause", "orders", REASON).code()).isZero();
-        assertThat(byToken(TOKEN, "log", "-o", "json").out())
+    void recordsTokenOwnerAsActor() throws Exception {
+        assertThat(runWithToken(TOKEN, "pause", "orders", REASON).code()).isZero();
+        assertThat(runWithToken(TOKEN, "log", "-o", "json").out())
                 .contains("ci (says alice@desk)")
                 .contains("planned work");
-        Result policy = byToken(TOKEN, "group", "set", "orders", "--priority", "1", REASON);
+        HactlResult policy = runWithToken(TOKEN, "group", "set", "orders", "--priority", "1", REASON);
         assertThat(policy.code()).isEqualTo(7);
         assertThat(policy.err()).contains("ci is an operator, and set-policy needs an admin");
-        Result admin = as(boss, "group", "set", "orders", "--priority", "1", REASON);
-        assertThat(admin.code()).as(admin.err()).isZero();
+        HactlResult adminResult = runAs(admin, "group", "set", "orders", "--priority", "1", REASON);
+        assertThat(adminResult.code()).as(adminResult.err()).isZero();
     }
 
     @Test
-    void whoIsNotKnownIsToldWhatIsMissing() throws Exception {
-        Result nobody = hactl("status");
-        assertThat(nobody.code()).isEqualTo(7);
-        assertThat(nobody.err()).contains("who asks isn't known: neither a certificate nor a token was sent");
-        Result unknown = as(nora, "status");
+    void explainsAuthenticationFailures() throws Exception {
+        HactlResult anonymous = hactl("status");
+        assertThat(anonymous.code()).isEqualTo(7);
+        assertThat(anonymous.err()).contains("who asks isn't known: neither a certificate nor a token was sent");
+        HactlResult unknown = runAs(noRole, "status");
         assertThat(unknown.code()).isEqualTo(7);
         assertThat(unknown.err()).contains("the certificate of nora, nora@example.org has no role here");
-        Result wrong = byToken("f".repeat(32), "status");
-        assertThat(wrong.code()).isEqualTo(7);
-        assertThat(wrong.err()).contains("the token isn't known here");
+        HactlResult badToken = runWithToken("f".repeat(32), "status");
+        assertThat(badToken.code()).isEqualTo(7);
+        assertThat(badToken.err()).contains("the token isn't known here");
         // Of another authority, with a name that has a role here.
-        TlsSettings forged = new TlsSettings(stranger.certificate(), stranger.key(), master.ca(), true);
-        Result foreign = as(forged, "status");
+        TlsSettings forged = new TlsSettings(untrusted.certificate(), untrusted.key(), master.ca(), true);
+        HactlResult foreign = runAs(forged, "status");
         assertThat(foreign.code()).isEqualTo(7);
         assertThat(foreign.err()).contains("a certificate of another authority isn't sent");
         // An operator's wrong token isn't made good by a certificate.
         write(directory.resolve("token"), "f".repeat(32));
-        assertThat(as(
-                                wendy,
+        assertThat(runAs(
+                                viewer,
                                 "status",
                                 "--token-file",
                                 directory.resolve("token").toString())
@@ -277,7 +291,7 @@ class HactlAccessTest {
                 .isEqualTo(7);
     }
 
-    private HttpResponse<String> ask(SSLContext context, String method, String path, String body, String... headers)
+    private HttpResponse<String> send(SSLContext context, String method, String path, String body, String... headers)
             throws Exception {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("https://" + arbiter.address() + path))
                 .method(method, HttpRequest.BodyPublishers.ofString(body));
@@ -292,56 +306,56 @@ class HactlAccessTest {
 
     /** No script of the page can read it, and no other page can have it sent. */
     @Test
-    void aPageKeepsItsTokenInACookie() throws Exception {
-        SSLContext browser = Tls.trusting(master.ca());
-        assertThat(ask(browser, "GET", "/v1/me", "").statusCode()).isEqualTo(401);
-        assertThat(ask(browser, "POST", "/v1/session", "{\"token\":\"" + TOKEN + "\"}")
+    void consoleSessionUsesSecureCookie() throws Exception {
+        SSLContext browser = TlsContext.trustingContext(master.ca());
+        assertThat(send(browser, "GET", "/v1/me", "").statusCode()).isEqualTo(401);
+        assertThat(send(browser, "POST", "/v1/session", "{\"token\":\"" + TOKEN + "\"}")
                         .statusCode())
                 .as("without the header, as another page would send it")
                 .isEqualTo(400);
-        String wrong = "{\"token\":\"" + "f".repeat(32) + "\"}";
-        assertThat(ask(browser, "POST", "/v1/session", wrong, "X-HA-Arbiter", "1")
+        String badToken = "{\"token\":\"" + "f".repeat(32) + "\"}";
+        assertThat(send(browser, "POST", "/v1/session", badToken, "X-HA-Arbiter", "1")
                         .statusCode())
                 .isEqualTo(401);
         HttpResponse<String> session =
-                ask(browser, "POST", "/v1/session", "{\"token\":\"" + TOKEN + "\"}", "X-HA-Arbiter", "1");
+                send(browser, "POST", "/v1/session", "{\"token\":\"" + TOKEN + "\"}", "X-HA-Arbiter", "1");
         assertThat(session.body()).startsWith("{\"name\":\"ci\",\"role\":\"operator\",");
         String cookie = session.headers().firstValue("Set-Cookie").orElse("");
         assertThat(cookie).startsWith("__Host-ha=").contains("; Path=/; HttpOnly; Secure; SameSite=Strict");
-        assertThat(ask(browser, "GET", "/v1/me", "", "Cookie", cookie.split(";", 2)[0])
+        assertThat(send(browser, "GET", "/v1/me", "", "Cookie", cookie.split(";", 2)[0])
                         .body())
                 .isEqualTo(session.body());
     }
 
     /** A follower asks the leader for a page, which can't go there. */
     @Test
-    void onlyAMasterAsksForSomebodyElse() throws Exception {
+    void onlyMasterMayProxyForUser() throws Exception {
         String[] asAdmin = {"X-HA-For", "admin boss"};
-        assertThat(ask(Tls.load(master).clientContext(), "GET", "/v1/me", "", asAdmin)
+        assertThat(send(TlsContext.load(master).clientContext(), "GET", "/v1/me", "", asAdmin)
                         .body())
                 .startsWith("{\"name\":\"boss\",\"role\":\"admin\",");
-        for (TlsSettings other : List.of(wendy, agent)) {
-            assertThat(ask(Tls.load(other).clientContext(), "GET", "/v1/me", "", asAdmin)
+        for (TlsSettings other : List.of(viewer, agent)) {
+            assertThat(send(TlsContext.load(other).clientContext(), "GET", "/v1/me", "", asAdmin)
                             .statusCode())
                     .isEqualTo(403);
         }
     }
 
     @Test
-    void aChangedFileOfTokensCountsAtOnceAndABrokenOneDoesNot() throws Exception {
+    void reloadsValidTokenFileAndIgnoresInvalidOne() throws Exception {
         write(tokens, "ci operator " + TOKEN + "\n");
-        await(() ->
-                as(boss, "status").code() == 0 && arbiterProblem().contains(tokens + ":1: must be NAME ROLE SHA256"));
+        await(() -> runAs(admin, "status").code() == 0
+                && arbiterProblem().contains(tokens + ":1: must be NAME ROLE SHA256"));
         assertThat(arbiterProblem()).doesNotContain(TOKEN);
-        assertThat(byToken(TOKEN, "status").code()).isZero();
+        assertThat(runWithToken(TOKEN, "status").code()).isZero();
         write(tokens, "ci viewer " + hash("another".repeat(4)) + "\n");
         await(() -> arbiterProblem().isEmpty());
-        assertThat(byToken(TOKEN, "status").code()).isEqualTo(7);
-        assertThat(byToken("another".repeat(4), "status").code()).isZero();
+        assertThat(runWithToken(TOKEN, "status").code()).isEqualTo(7);
+        assertThat(runWithToken("another".repeat(4), "status").code()).isZero();
     }
 
     private String arbiterProblem() {
-        return Objects.toString(arbiter.access.problem(), "");
+        return Objects.toString(arbiter.authorizer.problem(), "");
     }
 
     private static void await(BooleanSupplier condition) {
@@ -353,7 +367,7 @@ class HactlAccessTest {
     }
 
     @Test
-    void aFileOfTokensThatOthersMayReadIsRefused() throws Exception {
+    void rejectsWorldReadableTokenFile() throws Exception {
         Files.setPosixFilePermissions(tokens, PosixFilePermissions.fromString("rw-r--r--"));
         assertThatThrownBy(() -> new TokenFile(tokens, Ticker.SYSTEM))
                 .isInstanceOf(SettingsException.class)
@@ -361,14 +375,14 @@ class HactlAccessTest {
     }
 
     @Test
-    void aTokenGoesToNamedMastersOnlyAndNeverInPlainText() throws Exception {
-        arbiter.leads = false;
-        arbiter.leaderElsewhere = Endpoint.parse("127.0.0.9:7300");
-        Result elsewhere = byToken(TOKEN, "pause", "orders", REASON);
-        assertThat(elsewhere.code()).isEqualTo(4);
-        assertThat(elsewhere.err()).contains("127.0.0.9:7300").contains("the token isn't sent there");
+    void sendsTokenOnlyToConfiguredMastersOverTls() throws Exception {
+        arbiter.isLeader = false;
+        arbiter.otherLeader = HostPort.parse("127.0.0.9:7300");
+        HactlResult redirected = runWithToken(TOKEN, "pause", "orders", REASON);
+        assertThat(redirected.code()).isEqualTo(4);
+        assertThat(redirected.err()).contains("127.0.0.9:7300").contains("the token isn't sent there");
         Path file = directory.resolve("token");
-        Result plain = Result.of(
+        HactlResult plain = HactlResult.run(
                 directory,
                 Map.of(),
                 "",
@@ -383,74 +397,77 @@ class HactlAccessTest {
     }
 
     @Test
-    void probesNeedNoCertificateAndMetricsDo() throws Exception {
+    void metricsRequireAuthenticationButHealthChecksDoNot() throws Exception {
         assertThat(status("/health")).isEqualTo(200);
         assertThat(status("/leader")).isEqualTo(200);
         assertThat(status("/metrics")).isEqualTo(401);
         assertThat(status("/v1/status")).isEqualTo(401);
         assertThat(status("/none")).isEqualTo(401);
-        try (ArbiterOfOne open = ArbiterOfOne.withOrders(
-                Tls.load(master), Access.of(null, new TreeMap<>(Map.of("m1", Role.ADMIN)), null, true, Set.of()))) {
-            assertThat(status(open, "/metrics")).isEqualTo(200);
-            assertThat(status(open, "/v1/status")).isEqualTo(401);
+        try (SingleNodeArbiter anonymous = SingleNodeArbiter.withOrders(
+                TlsContext.load(master),
+                Authorizer.of(null, new TreeMap<>(Map.of("m1", AccessRole.ADMIN)), null, true, Set.of()))) {
+            assertThat(status(anonymous, "/metrics")).isEqualTo(200);
+            assertThat(status(anonymous, "/v1/status")).isEqualTo(401);
         }
     }
 
     @Test
-    void whoRemovesAMasterIsToldToLockOutItsCertificate() {
-        Result removed = as(boss, "master", "remove", "m3", REASON, "--yes");
+    void removingMasterAdvisesRevokingCertificate() {
+        HactlResult removed = runAs(admin, "master", "remove", "m3", REASON, "--yes");
         assertThat(removed.code()).as(removed.err()).isZero();
         assertThat(removed.out()).contains("openssl x509 -noout -serial -in MASTER.crt >>FILE");
     }
 
     /** A page whose own name leads to this port would read what everybody may. */
     @Test
-    void aForeignHostIsRefusedWhereNobodyProvesWhoHeIs() throws Exception {
-        try (ArbiterOfOne open = ArbiterOfOne.withOrders()) {
-            assertThat(answerFor("evil.example:7300", open)).contains(" 403 ");
-            assertThat(answerFor("LOCALHOST:7300", open)).contains(" 200 ");
-            assertThat(answerFor("127.0.0.1:7300", open)).contains(" 200 ");
-            assertThat(answerFor("[::1]", open)).contains(" 200 ");
-            assertThat(answerFor("evil.example:7300", "/metrics", open)).contains(" 403 ");
-            assertThat(answerFor("127.0.0.1:7300", "/metrics", open)).contains(" 200 ");
-            assertThat(answerFor("evil.example:7300", "/health", open)).contains(" 200 ");
+    void rejectsForeignHostHeaderWithoutAuthentication() throws Exception {
+        try (SingleNodeArbiter anonymous = SingleNodeArbiter.withOrders()) {
+            assertThat(statusLineFor("evil.example:7300", anonymous)).contains(" 403 ");
+            assertThat(statusLineFor("LOCALHOST:7300", anonymous)).contains(" 200 ");
+            assertThat(statusLineFor("127.0.0.1:7300", anonymous)).contains(" 200 ");
+            assertThat(statusLineFor("[::1]", anonymous)).contains(" 200 ");
+            assertThat(statusLineFor("evil.example:7300", "/metrics", anonymous))
+                    .contains(" 403 ");
+            assertThat(statusLineFor("127.0.0.1:7300", "/metrics", anonymous)).contains(" 200 ");
+            assertThat(statusLineFor("evil.example:7300", "/health", anonymous)).contains(" 200 ");
         }
-        Access roles = Access.of(null, new TreeMap<>(), null, true, Set.of("m1.example"));
-        try (ArbiterOfOne open = ArbiterOfOne.withOrders(null, roles)) {
-            assertThat(answerFor("evil.example:7300", "/metrics", open)).contains(" 403 ");
-            assertThat(answerFor("M1.example:7300", "/metrics", open)).contains(" 200 ");
+        Authorizer roles = Authorizer.of(null, new TreeMap<>(), null, true, Set.of("m1.example"));
+        try (SingleNodeArbiter anonymous = SingleNodeArbiter.withOrders(null, roles)) {
+            assertThat(statusLineFor("evil.example:7300", "/metrics", anonymous))
+                    .contains(" 403 ");
+            assertThat(statusLineFor("M1.example:7300", "/metrics", anonymous)).contains(" 200 ");
         }
     }
 
-    private static String answerFor(String host, ArbiterOfOne arbiter) throws Exception {
-        return answerFor(host, "/v1/status", arbiter);
+    private static String statusLineFor(String host, SingleNodeArbiter arbiter) throws Exception {
+        return statusLineFor(host, "/v1/status", arbiter);
     }
 
-    private static String answerFor(String host, String path, ArbiterOfOne arbiter) throws Exception {
-        Endpoint port = Endpoint.parse(arbiter.address());
-        try (Socket socket = new Socket(port.host(), port.port())) {
+    private static String statusLineFor(String host, String path, SingleNodeArbiter arbiter) throws Exception {
+        HostPort address = HostPort.parse(arbiter.address());
+        try (Socket socket = new Socket(address.host(), address.port())) {
             String request = "GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\nConnection: close\r\n\r\n";
             socket.getOutputStream().write(request.getBytes(StandardCharsets.UTF_8));
-            String answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            return answer.lines().findFirst().orElse("");
+            String response = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            return response.lines().findFirst().orElse("");
         }
     }
 
     /** More than the port has threads; each begins a handshake and goes no further. */
     @Test
-    void halfHandshakesAreGivenUp() throws Exception {
-        List<Socket> open = new ArrayList<>();
+    void stalledHandshakesTimeOut() throws Exception {
+        List<Socket> sockets = new ArrayList<>();
         try {
-            Endpoint port = Endpoint.parse(arbiter.address());
+            HostPort address = HostPort.parse(arbiter.address());
             for (int i = 0; i < 80; i++) {
-                Socket socket = new Socket(port.host(), port.port());
-                open.add(socket);
+                Socket socket = new Socket(address.host(), address.port());
+                sockets.add(socket);
                 socket.getOutputStream().write(0x16);
             }
             // Who comes meanwhile may be turned away; the sockets stay open, and are still given up.
-            await(() -> as(wendy, "status").code() == 0);
+            await(() -> runAs(viewer, "status").code() == 0);
         } finally {
-            for (Socket socket : open) {
+            for (Socket socket : sockets) {
                 socket.close();
             }
         }
@@ -460,28 +477,29 @@ class HactlAccessTest {
         return status(arbiter, path);
     }
 
-    private static int status(ArbiterOfOne at, String path) throws Exception {
-        HttpResponse<String> answer = HttpClient.newBuilder()
-                .sslContext(Tls.trusting(master.ca()))
+    private static int status(SingleNodeArbiter target, String path) throws Exception {
+        HttpResponse<String> response = HttpClient.newBuilder()
+                .sslContext(TlsContext.trustingContext(master.ca()))
                 .build()
                 .send(
-                        HttpRequest.newBuilder(URI.create("https://" + at.address() + path))
+                        HttpRequest.newBuilder(URI.create("https://" + target.address() + path))
                                 .build(),
                         HttpResponse.BodyHandlers.ofString());
-        return answer.statusCode();
+        return response.statusCode();
     }
 
     @Test
-    void theSettingsFileNamesTheFilesTooAndHalfOfThemIsAMistake() throws Exception {
+    void readsTlsFilesFromSettingsAndRequiresKey() throws Exception {
         write(
                 directory.resolve("hactl.yaml"),
-                "masters: [\"" + arbiter.address() + "\"]\nca: " + master.ca() + "\ncertificate: " + wendy.certificate()
-                        + "\nkey: " + wendy.key() + "\n");
-        assertThat(Result.of(directory, Map.of(), "", false, "status").code()).isZero();
-        Result half = hactl("status", "--cert", wendy.certificate().toString(), "--key", "");
-        assertThat(half.code()).isEqualTo(2);
-        Result plain =
-                Result.of(directory.resolve("none"), Map.of("HA_MASTERS", arbiter.address()), "", false, "status");
+                "masters: [\"" + arbiter.address() + "\"]\nca: " + master.ca() + "\ncertificate: "
+                        + viewer.certificate() + "\nkey: " + viewer.key() + "\n");
+        assertThat(HactlResult.run(directory, Map.of(), "", false, "status").code())
+                .isZero();
+        HactlResult missingKey = hactl("status", "--cert", viewer.certificate().toString(), "--key", "");
+        assertThat(missingKey.code()).isEqualTo(2);
+        HactlResult plain = HactlResult.run(
+                directory.resolve("none"), Map.of("HA_MASTERS", arbiter.address()), "", false, "status");
         assertThat(plain.code()).isEqualTo(3);
         assertThat(plain.err()).contains("where its admin port is encrypted, give --ca");
     }

@@ -20,18 +20,18 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.EndpointGroupView;
-import org.haarbiter.admin.EndpointsView;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.Inline;
-import org.haarbiter.admin.LogView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.admin.PlanView;
-import org.haarbiter.admin.ReportView;
-import org.haarbiter.admin.SiteView;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.admin.WhyView;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.Inline;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.PlanView;
+import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.WhyView;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
@@ -48,34 +48,38 @@ class HactlPageTest {
     private static final Path README = Path.of("..", "README.md");
 
     /** A command as the text names it, with the word after it. */
-    private static final Pattern NAMED = Pattern.compile("`hactl (?:-o json )?([a-z][a-z-]*)(?: ([^ `]+))?[^`]*`");
+    private static final Pattern COMMAND_MENTION =
+            Pattern.compile("`hactl (?:-o json )?([a-z][a-z-]*)(?: ([^ `]+))?[^`]*`");
 
-    private static final Pattern PART =
+    private static final Pattern GENERATED_SECTION =
             Pattern.compile("(<!-- from the program: ([a-z -]+) -->\n)(.*?)(<!-- by hand -->\n)", Pattern.DOTALL);
 
     @Test
-    void thePageSaysWhatTheCommandsAre() throws IOException {
+    void referenceMatchesCommands() throws IOException {
         CommandSpec root = root();
-        Map<String, String> parts = parts(root);
+        Map<String, String> sections = generateSections(root);
         if (Boolean.getBoolean("docs.rewrite")) {
-            String written = PART.matcher(Files.readString(PAGE))
-                    .replaceAll(part -> Matcher.quoteReplacement(
-                            part.group(1) + parts.getOrDefault(part.group(2), part.group(3)) + part.group(4)));
+            String written = GENERATED_SECTION
+                    .matcher(Files.readString(PAGE))
+                    .replaceAll(section -> Matcher.quoteReplacement(section.group(1)
+                            + sections.getOrDefault(section.group(2), section.group(3))
+                            + section.group(4)));
             Files.writeString(PAGE, written);
         }
         Map<String, String> found = new LinkedHashMap<>();
-        for (MatchResult part : PART.matcher(Files.readString(PAGE)).results().toList()) {
-            assertThat(found).as("parts that the page has twice").doesNotContainKey(part.group(2));
-            found.put(part.group(2), part.group(3));
+        for (MatchResult section :
+                GENERATED_SECTION.matcher(Files.readString(PAGE)).results().toList()) {
+            assertThat(found).as("parts that the page has twice").doesNotContainKey(section.group(2));
+            found.put(section.group(2), section.group(3));
         }
-        assertThat(found.keySet()).containsExactlyElementsOf(parts.keySet());
-        parts.forEach((name, text) -> assertThat(found.get(name))
+        assertThat(found.keySet()).containsExactlyElementsOf(sections.keySet());
+        sections.forEach((name, text) -> assertThat(found.get(name))
                 .as("part '%s' of docs/hactl.md (-Ddocs.rewrite=true writes it anew)", name)
                 .isEqualTo(text));
     }
 
     @Test
-    void everyCommandHasAnExample() throws IOException {
+    void everyCommandHasExample() throws IOException {
         String page = Files.readString(PAGE);
         for (String command : commands(root()).keySet()) {
             int section = page.indexOf("## hactl " + command + "\n");
@@ -88,42 +92,42 @@ class HactlPageTest {
     }
 
     @Test
-    void everyCommandThatAPageNamesExists() throws IOException {
+    void everyDocumentedCommandExists() throws IOException {
         List<Path> pages = new ArrayList<>(List.of(README));
         try (DirectoryStream<Path> docs = Files.newDirectoryStream(PAGE.resolveSibling(""), "*.md")) {
             docs.forEach(pages::add);
         }
-        List<String> wrong = new ArrayList<>();
+        List<String> unknown = new ArrayList<>();
         CommandSpec root = root();
         for (Path page : pages) {
-            for (MatchResult named :
-                    NAMED.matcher(Files.readString(page)).results().toList()) {
-                CommandLine command = root.subcommands().get(named.group(1));
-                String next = named.group(2);
+            for (MatchResult mention :
+                    COMMAND_MENTION.matcher(Files.readString(page)).results().toList()) {
+                CommandLine command = root.subcommands().get(mention.group(1));
+                String next = mention.group(2);
                 boolean known = command != null
                         && (next == null
                                 || command.getSubcommands().isEmpty()
                                 || command.getCommandSpec().userObject() instanceof ArbiterCommand
                                 || command.getSubcommands().containsKey(next));
                 if (!known) {
-                    wrong.add(page.getFileName() + ": " + named.group());
+                    unknown.add(page.getFileName() + ": " + mention.group());
                 }
             }
         }
-        assertThat(wrong).isEmpty();
+        assertThat(unknown).isEmpty();
     }
 
     @Test
-    void eachCommandIsCalledAsItsClass() {
+    void commandNamesMatchClassNames() {
         // Or else the command line doesn't find it, and is as slow as with all of them.
         root().subcommands()
-                .forEach((name, command) -> assertThat(
-                                Hactl.name(command.getCommandSpec().userObject().getClass()))
+                .forEach((name, command) -> assertThat(Hactl.commandName(
+                                command.getCommandSpec().userObject().getClass()))
                         .isEqualTo(name));
     }
 
     private static CommandSpec root() {
-        Surroundings nothing = new Surroundings(
+        CliEnvironment environment = new CliEnvironment(
                 Map.of(),
                 List.of(),
                 "nobody@nowhere",
@@ -131,7 +135,7 @@ class HactlPageTest {
                 new BufferedReader(Reader.nullReader()),
                 new PrintWriter(Writer.nullWriter()),
                 new PrintWriter(Writer.nullWriter()));
-        return new Hactl(nothing).commandLine().getCommandSpec();
+        return new Hactl(environment).commandLine().getCommandSpec();
     }
 
     /** Those that can be run, by their words, in the order of the help. */
@@ -141,35 +145,35 @@ class HactlPageTest {
         return commands;
     }
 
-    private static void collect(CommandSpec spec, String words, Map<String, CommandSpec> to) {
+    private static void collect(CommandSpec spec, String path, Map<String, CommandSpec> commands) {
         if (spec.subcommands().isEmpty() || spec.userObject() instanceof ArbiterCommand) {
-            to.put(words, spec);
+            commands.put(path, spec);
         }
         spec.subcommands()
                 .forEach((name, command) ->
-                        collect(command.getCommandSpec(), words.isEmpty() ? name : words + " " + name, to));
+                        collect(command.getCommandSpec(), path.isEmpty() ? name : path + " " + name, commands));
     }
 
-    private static Map<String, String> parts(CommandSpec root) {
-        Map<String, String> parts = new LinkedHashMap<>();
-        StringBuilder common = new StringBuilder(head("option of every command"));
+    private static Map<String, String> generateSections(CommandSpec root) {
+        Map<String, String> sections = new LinkedHashMap<>();
+        StringBuilder common = new StringBuilder(tableHeader("option of every command"));
         root.options().forEach(option -> common.append(row(option)));
-        parts.put("common options", common.toString());
-        StringBuilder codes = new StringBuilder(head("exit code"));
+        sections.put("common options", common.toString());
+        StringBuilder codes = new StringBuilder(tableHeader("exit code"));
         root.usageMessage()
                 .exitCodeList()
-                .forEach((code, meaning) -> codes.append("| ")
+                .forEach((code, description) -> codes.append("| ")
                         .append(code)
                         .append(" | ")
-                        .append(meaning)
+                        .append(description)
                         .append(" |\n"));
-        parts.put("exit codes", codes.toString());
-        parts.put("json", json());
-        commands(root).forEach((words, spec) -> parts.put(words, command(spec)));
-        return parts;
+        sections.put("exit codes", codes.toString());
+        sections.put("json", json());
+        commands(root).forEach((path, spec) -> sections.put(path, command(spec)));
+        return sections;
     }
 
-    private static String head(String first) {
+    private static String tableHeader(String first) {
         return "\n| " + first + " | meaning |\n| --- | --- |\n";
     }
 
@@ -177,19 +181,19 @@ class HactlPageTest {
         StringBuilder text = new StringBuilder("\n");
         text.append(String.join(" ", spec.usageMessage().description())).append('\n');
         // Options that every command has stand once, above.
-        List<OptionSpec> own = spec.options().stream()
+        List<OptionSpec> ownOptions = spec.options().stream()
                 .filter(o -> !o.inherited() && !isStandard(o))
                 .toList();
-        if (!own.isEmpty() || !spec.positionalParameters().isEmpty()) {
-            text.append(head("argument"));
+        if (!ownOptions.isEmpty() || !spec.positionalParameters().isEmpty()) {
+            text.append(tableHeader("argument"));
             for (PositionalParamSpec parameter : spec.positionalParameters()) {
                 text.append("| `")
                         .append(parameter.paramLabel())
                         .append(parameter.required() || parameter.group() != null ? "` | " : "` (may be left out) | ")
-                        .append(meaning(parameter))
+                        .append(describe(parameter))
                         .append(" |\n");
             }
-            own.forEach(option -> text.append(row(option)));
+            ownOptions.forEach(option -> text.append(row(option)));
         }
         return text.toString();
     }
@@ -207,10 +211,10 @@ class HactlPageTest {
                         .collect(Collectors.joining(", "))
                 + negated
                 + (option.required() && option.group() == null ? " (required)" : "")
-                + " | " + meaning(option) + " |\n";
+                + " | " + describe(option) + " |\n";
     }
 
-    private static String meaning(ArgSpec argument) {
+    private static String describe(ArgSpec argument) {
         String text = String.join(" ", argument.description());
         String alternative =
                 argument.group() != null && argument.group().multiplicity().equals(CommandLine.Range.valueOf("1"))
@@ -225,24 +229,24 @@ class HactlPageTest {
     }
 
     private static String json() {
-        Map<String, Class<? extends Record>> answers = new LinkedHashMap<>();
-        answers.put("hactl -o json status", StatusView.class);
-        answers.put("hactl -o json group list", StatusView.class);
-        answers.put("hactl -o json group show GROUP", GroupView.class);
-        answers.put("hactl -o json why GROUP", WhyView.class);
-        answers.put("hactl -o json check", CheckReport.class);
-        answers.put("hactl -o json explain CODE", TroubleshootingGuide.Entry.class);
-        answers.put("hactl -o json plan GROUP", PlanView.class);
-        answers.put("hactl -o json evacuate SITE --dry-run", SiteView.class);
-        answers.put("hactl -o json endpoint list", EndpointsView.class);
-        answers.put("hactl -o json endpoint show NAME", EndpointGroupView.class);
-        answers.put("hactl -o json log GROUP", LogView.class);
-        answers.put("hactl -o json report", ReportView.class);
-        answers.put("hactl -o json master list", MastersView.class);
-        answers.put("hactl -o json import sentinel HOST:PORT", SentinelImport.class);
-        answers.put("an accepted or refused act", CommandResult.class);
+        Map<String, Class<? extends Record>> responses = new LinkedHashMap<>();
+        responses.put("hactl -o json status", StatusView.class);
+        responses.put("hactl -o json group list", StatusView.class);
+        responses.put("hactl -o json group show GROUP", GroupView.class);
+        responses.put("hactl -o json why GROUP", WhyView.class);
+        responses.put("hactl -o json check", CheckReport.class);
+        responses.put("hactl -o json explain CODE", TroubleshootingGuide.Entry.class);
+        responses.put("hactl -o json plan GROUP", PlanView.class);
+        responses.put("hactl -o json evacuate SITE --dry-run", SiteView.class);
+        responses.put("hactl -o json endpoint list", EndpointsView.class);
+        responses.put("hactl -o json endpoint show NAME", EndpointGroupView.class);
+        responses.put("hactl -o json log GROUP", AuditLogView.class);
+        responses.put("hactl -o json report", ReportView.class);
+        responses.put("hactl -o json master list", MastersView.class);
+        responses.put("hactl -o json import sentinel HOST:PORT", SentinelImport.class);
+        responses.put("an accepted or refused act", CommandResult.class);
         StringBuilder text = new StringBuilder("\n| command | members of the answer |\n| --- | --- |\n");
-        answers.forEach(
+        responses.forEach(
                 (command, type) -> text.append(command.startsWith("hactl") ? "| `" + command + "`" : "| " + command)
                         .append(" | ")
                         .append(fields(type).map(name -> "`" + name + "`").collect(Collectors.joining(", ")))
@@ -253,8 +257,8 @@ class HactlPageTest {
     /** The members of a record's JSON. */
     private static Stream<String> fields(Class<?> type) {
         return Arrays.stream(type.getRecordComponents())
-                .flatMap(part -> Inline.class.isAssignableFrom(part.getType())
-                        ? fields(part.getType())
-                        : Stream.of(part.getName()));
+                .flatMap(component -> Inline.class.isAssignableFrom(component.getType())
+                        ? fields(component.getType())
+                        : Stream.of(component.getName()));
     }
 }

@@ -23,12 +23,12 @@ import java.time.ZonedDateTime;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.InstanceOfAssertFactories;
-import org.haarbiter.admin.Act;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Guard;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.WatchdogStatus;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -44,11 +44,11 @@ class HactlTest {
     @TempDir
     private Path directory;
 
-    private ArbiterOfOne arbiter;
+    private SingleNodeArbiter arbiter;
 
     @BeforeEach
     void start() throws IOException {
-        arbiter = ArbiterOfOne.withOrders();
+        arbiter = SingleNodeArbiter.withOrders();
     }
 
     @AfterEach
@@ -56,12 +56,12 @@ class HactlTest {
         arbiter.close();
     }
 
-    private Result hactl(String... arguments) {
+    private HactlResult hactl(String... arguments) {
         return hactl(Map.of("HA_MASTERS", arbiter.address()), "", false, arguments);
     }
 
-    private Result hactl(Map<String, String> environment, String typed, boolean terminal, String... arguments) {
-        return Result.of(directory, environment, typed, terminal, arguments);
+    private HactlResult hactl(Map<String, String> environment, String input, boolean terminal, String... arguments) {
+        return HactlResult.run(directory, environment, input, terminal, arguments);
     }
 
     private static int freePort() throws IOException {
@@ -72,7 +72,7 @@ class HactlTest {
 
     @Test
     void statusShowsProblemsFirst() {
-        Result result = hactl("status");
+        HactlResult result = hactl("status");
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
@@ -83,7 +83,7 @@ class HactlTest {
     }
 
     @Test
-    void coloursOnlyOnATerminal() {
+    void usesColorOnlyOnTerminal() {
         Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
 
         assertThat(hactl(environment, "", true, "status").out()).contains("\u001b[32mok");
@@ -92,7 +92,7 @@ class HactlTest {
     }
 
     @Test
-    void jsonIsTheApisOwnAnswer() throws IOException {
+    void jsonOutputMatchesApiResponse() throws IOException {
         JsonNode status = hactl("status", "-o", "json").json();
 
         assertThat(status.at("/leader").asText()).isEqualTo("m1");
@@ -118,16 +118,16 @@ class HactlTest {
     }
 
     @Test
-    void yamlIsTheSameAnswerADocumentEach() {
-        Result result = hactl("group", "show", "orders", "-o", "yaml");
+    void yamlOutputIsOneDocumentPerResponse() {
+        HactlResult result = hactl("group", "show", "orders", "-o", "yaml");
         assertThat(result.out()).startsWith("---\nname: orders\n");
         assertThat(new Load(LoadSettings.builder().build()).loadFromString(result.out()))
                 .asInstanceOf(InstanceOfAssertFactories.map(String.class, Object.class))
                 .containsEntry("primary", "db-1")
                 .containsEntry("epoch", 1)
                 .containsEntry("pause", null);
-        Result refused = hactl("demote", "orders", "-o", "yaml", "--yes", "--reason=");
-        assertThat(refused.code()).isEqualTo(ExitCode.USAGE);
+        HactlResult rejected = hactl("demote", "orders", "-o", "yaml", "--yes", "--reason=");
+        assertThat(rejected.code()).isEqualTo(ExitCode.USAGE);
         assertThat(hactl("pause", "orders", "-o", "yaml", REASON).out()).startsWith("---\naccepted: true\n");
         assertThat(hactl("pause", "nobody", "-o", "yaml", REASON).out()).contains("error: not-found");
         assertThat(hactl("class", "remove", "orders", "none", "-o", "yaml", REASON)
@@ -136,17 +136,17 @@ class HactlTest {
     }
 
     @Test
-    void topologyIsATreeAndWhoIsNotInItStandsBelow() {
-        Result whole = hactl("topology", "orders");
-        assertThat(whole.code()).as(whole.err()).isZero();
-        assertThat(whole.out())
+    void topologyShowsTreeAndDetachedMembers() {
+        HactlResult healthy = hactl("topology", "orders");
+        assertThat(healthy.code()).as(healthy.err()).isZero();
+        assertThat(healthy.out())
                 .startsWith("Group orders: ok, epoch 1, lossless")
                 .containsPattern("(?m)^db-1 +north +127.0.1.1:3306 +primary +running +- +0 ms")
                 .containsPattern("(?m)^\\+ db-2 +north +127.0.1.2:3306 +replica +running +receives, applies +0 ms")
                 .containsPattern("(?m)^\\+ db-3 ")
                 .doesNotContain("aren't in the tree");
-        ArbiterOfOne.Server chained = arbiter.server("orders/db-3");
-        chained.obeys = false;
+        SingleNodeArbiter.Server chained = arbiter.server("orders/db-3");
+        chained.appliesGoals = false;
         chained.source = arbiter.server("orders/db-2").address;
         assertThat(hactl("topology", "orders").out()).containsPattern("(?m)^  \\+ db-3 ");
         chained.source = null;
@@ -157,8 +157,8 @@ class HactlTest {
     }
 
     @Test
-    void watchShowsOnePictureAfterTheOtherAndGoesOnWhereNobodyAnswers() {
-        Result twice = hactl("watch", "--count", "2", "--every", "0.1");
+    void watchRefreshesAndContinuesWhenUnreachable() {
+        HactlResult twice = hactl("watch", "--count", "2", "--every", "0.1");
         assertThat(twice.code()).isZero();
         assertThat(twice.out().split("At ", -1)).hasSize(3);
         assertThat(twice.out()).contains("every 0.1 s").doesNotContain("\u001b[2J");
@@ -169,17 +169,17 @@ class HactlTest {
                 .contains("Ctrl-C ends it");
         assertThat(hactl("watch", "nobody").code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(hactl("watch", "--every", "0").err()).contains("--every: 0.0 (must be 0.1 to 3600 seconds)");
-        Result nobody =
+        HactlResult unreachable =
                 hactl(Map.of("HA_MASTERS", "127.0.0.1:1"), "", false, "watch", "--count", "2", "--every", "0.1");
-        assertThat(nobody.code()).isEqualTo(ExitCode.UNREACHABLE);
-        assertThat(nobody.out().split("At ", -1)).hasSize(3);
+        assertThat(unreachable.code()).isEqualTo(ExitCode.UNREACHABLE);
+        assertThat(unreachable.out().split("At ", -1)).hasSize(3);
     }
 
     @Test
-    void theLogCanBeFollowed() throws InterruptedException {
+    void logFollowPrintsNewEvents() throws InterruptedException {
         StringWriter out = new StringWriter();
-        Thread following = new Thread(() -> Hactl.run(
-                new Surroundings(
+        Thread logThread = new Thread(() -> Hactl.run(
+                new CliEnvironment(
                         Map.of("HA_MASTERS", arbiter.address()),
                         List.of(),
                         "alice@desk",
@@ -192,33 +192,33 @@ class HactlTest {
                 "--follow",
                 "--since",
                 "1h"));
-        following.start();
+        logThread.start();
         try {
-            awaitSaid(out, "orders@1  group-adopted");
+            awaitOutput(out, "orders@1  group-adopted");
             hactl("pause", "orders", REASON);
-            awaitSaid(out, "orders@1  paused");
+            awaitOutput(out, "orders@1  paused");
             assertThat(out.toString().lines().filter(line -> line.contains("  paused  ")))
                     .as("each entry once")
                     .hasSize(1);
         } finally {
-            following.interrupt();
-            following.join();
+            logThread.interrupt();
+            logThread.join();
         }
         assertThat(hactl("log", "--follow", "--full").err()).contains("--follow prints entries");
     }
 
-    private static void awaitSaid(StringWriter out, String words) throws InterruptedException {
-        long end = System.nanoTime() + 30_000_000_000L;
-        while (!out.toString().contains(words)) {
-            assertThat(System.nanoTime() - end)
-                    .as("nothing of '%s' in: %s", words, out)
+    private static void awaitOutput(StringWriter out, String text) throws InterruptedException {
+        long deadline = System.nanoTime() + 30_000_000_000L;
+        while (!out.toString().contains(text)) {
+            assertThat(System.nanoTime() - deadline)
+                    .as("nothing of '%s' in: %s", text, out)
                     .isNegative();
             Thread.sleep(20);
         }
     }
 
     @Test
-    void theLogIsShownSinceAMoment() {
+    void logFiltersBySince() {
         assertThat(hactl("log", "--since", "10m").out()).contains("adoption");
         assertThat(hactl("log", "--since", "0s").out()).isEqualTo("The switch log has nothing of that.\n");
         assertThat(hactl("log", "--since", "yesterday").err())
@@ -226,7 +226,7 @@ class HactlTest {
     }
 
     @Test
-    void theLogIsFiltered() {
+    void logFiltersByKindActorMemberAndTime() {
         hactl("promote", "orders", "db-3", REASON);
         hactl("pause", "orders", REASON);
 
@@ -244,7 +244,7 @@ class HactlTest {
     }
 
     @Test
-    void historySaysWhoWasPrimaryWhenAndWhy() {
+    void historyListsPrimariesWithTimeAndReason() {
         hactl("promote", "orders", "db-3", REASON);
 
         List<String> lines = hactl("group", "history", "orders").out().lines().toList();
@@ -254,10 +254,10 @@ class HactlTest {
     }
 
     @Test
-    void theReportCountsWhatPlannedSwitchesCost() throws IOException {
+    void reportCountsSwitchoverDowntime() throws IOException {
         hactl("switchover", "orders", "--to", "db-3", REASON);
 
-        Result report = hactl("report", "--since", "1h");
+        HactlResult report = hactl("report", "--since", "1h");
         assertThat(report.code()).as(report.err()).isZero();
         assertThat(report.out())
                 // On a quick machine the switch took less than a millisecond, and that is "all" nines.
@@ -288,8 +288,8 @@ class HactlTest {
     }
 
     @Test
-    void groupShowsMembersPermissionAndNames() {
-        Result result = hactl("group", "show", "orders", "--positions");
+    void groupShowListsMembersLeaseAndDns() {
+        HactlResult result = hactl("group", "show", "orders", "--positions");
 
         assertThat(result.code()).isZero();
         assertThat(result.out())
@@ -302,8 +302,8 @@ class HactlTest {
     }
 
     @Test
-    void whySaysWhatEachRuleSaw() {
-        Result result = hactl("why", "orders", "--rules");
+    void whyExplainsEachRule() {
+        HactlResult result = hactl("why", "orders", "--rules");
 
         assertThat(result.code()).isZero();
         assertThat(result.out())
@@ -315,8 +315,8 @@ class HactlTest {
     }
 
     @Test
-    void wrongCredentialsAreASentenceWithWhatToDo() {
-        ArbiterOfOne.Server replica = arbiter.server("orders/db-3");
+    void wrongCredentialsAreReportedWithRemedy() {
+        SingleNodeArbiter.Server replica = arbiter.server("orders/db-3");
         replica.state = ServerState.UNKNOWN;
         replica.detail = "access denied for 'ha'@'localhost' (correct credentials-file and restart the agent)";
 
@@ -327,24 +327,24 @@ class HactlTest {
     }
 
     @Test
-    void whatProtectsAGroupThatLosesAnAgentIsSaid() {
+    void showsAgentLossProtection() {
         String sealed = "lossless: db-1 can't acknowledge a write any more once its replicas are sealed";
         assertThat(hactl("why", "orders").out())
                 .contains("- agent lost: " + sealed)
                 .contains("no service manager fences it (WatchdogSec, ExecStopPost)");
 
-        arbiter.server("orders/db-1").guard = new Guard(Guard.Kind.IN_TIME, 2_000);
-        arbiter.server("orders/db-2").guard = new Guard(Guard.Kind.ALWAYS, 1_500);
+        arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_000);
+        arbiter.server("orders/db-2").watchdog = new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 1_500);
         assertThat(hactl("group", "show", "orders").out())
                 .contains("Agent lost:      " + sealed)
                 .contains("the service manager fences it within 2000 ms of its agent's last sign of life, before its"
                         + " permission ends; less so of db-3, which may be promoted");
-        arbiter.server("orders/db-1").guard = new Guard(Guard.Kind.STOP_HOOK, 0);
+        arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.STOP_HOOK, 0);
         assertThat(hactl("why", "orders").out()).contains("but notices none that stands still (WatchdogSec)");
     }
 
     @Test
-    void aGroupThatCantBeAdoptedSaysWhy() {
+    void explainsWhyGroupIsNotAdopted() {
         arbiter.addGroup("carts", 2);
         arbiter.server("carts/db-3").source = null;
 
@@ -355,17 +355,17 @@ class HactlTest {
     }
 
     @Test
-    void aDnsServerThatIsDownLeavesTheSwitchPromotedWithDnsPending() {
+    void failoverCompletesWithDnsPendingWhenDnsIsDown() {
         arbiter.dnsProblem = "127.0.0.53:53: no answer within 1 s (is named running?)";
         arbiter.server("orders/db-1").state = ServerState.DEAD;
         arbiter.server("orders/db-1").detail = "exited on signal 9";
 
-        Result status = hactl("status");
+        HactlResult status = hactl("status");
         assertThat(status.out())
                 .containsPattern("DNS_PENDING orders: .*epoch 2.*127.0.0.53:53: no answer")
                 .containsPattern("SERVER_DOWN orders/db-1: .*exited on signal 9")
                 .containsPattern("orders +mysql +degraded +db-2 +127.0.1.2:3306 +2 +2/3 +0 ms +pending");
-        Result log = hactl("log", "orders", "--limit", "1");
+        HactlResult log = hactl("log", "orders", "--limit", "1");
         assertThat(log.out())
                 .contains("Group orders, epoch 2: failover from db-1 to db-2: completed")
                 .contains("DNS pending")
@@ -379,13 +379,13 @@ class HactlTest {
     }
 
     @Test
-    void failoverReplacesAPrimaryThatIsWellOnceAPersonHasConfirmedIt() {
+    void failoverOfHealthyPrimaryRequiresConfirmation() {
         Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
-        Result unasked = hactl("failover", "orders", REASON);
-        assertThat(unasked.code()).isEqualTo(2);
-        assertThat(unasked.err()).contains("is cut off from its clients at once", "add --yes");
+        HactlResult unconfirmed = hactl("failover", "orders", REASON);
+        assertThat(unconfirmed.code()).isEqualTo(2);
+        assertThat(unconfirmed.err()).contains("is cut off from its clients at once", "add --yes");
 
-        Result result = hactl(environment, "orders\n", true, "failover", "orders", "--to", "db-3", REASON);
+        HactlResult result = hactl(environment, "orders\n", true, "failover", "orders", "--to", "db-3", REASON);
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
                 .contains(
@@ -397,15 +397,15 @@ class HactlTest {
 
         arbiter.server("orders/db-2").state = ServerState.HUNG;
         arbiter.server("orders/db-1").state = ServerState.HUNG;
-        Result refused = hactl("failover", "orders", "--yes", REASON);
-        assertThat(refused.code()).isEqualTo(1);
-        assertThat(refused.err()).contains("wouldn't end well: Only 0 of the");
+        HactlResult rejected = hactl("failover", "orders", "--yes", REASON);
+        assertThat(rejected.code()).isEqualTo(1);
+        assertThat(rejected.err()).contains("wouldn't end well: Only 0 of the");
     }
 
     @Test
-    void aPlanSaysWhatWouldBeAndIsCarriedOutWhileNothingHasMoved() throws IOException {
+    void savedPlanAppliesOnlyAtSameEpoch() throws IOException {
         arbiter.server("orders/db-2").state = ServerState.HUNG;
-        Result plan = hactl("plan", "orders");
+        HactlResult plan = hactl("plan", "orders");
         assertThat(plan.code()).as(plan.err()).isZero();
         assertThat(plan.out())
                 .contains(
@@ -415,37 +415,37 @@ class HactlTest {
                         "orders-rw: 127.0.1.1 -> 127.0.1.3")
                 .containsPattern("db-3 +north +127.0.1.3:3306 +yes +0 +-")
                 .containsPattern("db-2 +north +127.0.1.2:3306 +no +0 +db-2 can't be promoted: it is hung");
-        Result refused = hactl("plan", "orders", "--to", "db-2");
-        assertThat(refused.code()).isEqualTo(1);
-        assertThat(refused.out()).contains("refused: db-2 can't be promoted");
+        HactlResult rejected = hactl("plan", "orders", "--to", "db-2");
+        assertThat(rejected.code()).isEqualTo(1);
+        assertThat(rejected.out()).contains("refused: db-2 can't be promoted");
         assertThat(hactl("log", "orders").out()).as("nothing was done").doesNotContain("switch");
 
         arbiter.server("orders/db-2").state = ServerState.RUNNING;
         Path saved = directory.resolve("plan.yaml");
         Files.writeString(
                 saved, hactl("plan", "orders", "--to", "db-3", "-o", "yaml").out());
-        Result applied = hactl("apply", saved.toString(), REASON);
+        HactlResult applied = hactl("apply", saved.toString(), REASON);
         assertThat(applied.code()).as(applied.err()).isZero();
         assertThat(applied.out()).contains("db-3 takes writes under epoch 2");
 
-        Result late = hactl("apply", saved.toString(), REASON);
-        assertThat(late.code()).isEqualTo(1);
-        assertThat(late.err())
+        HactlResult stale = hactl("apply", saved.toString(), REASON);
+        assertThat(stale.code()).isEqualTo(1);
+        assertThat(stale.err())
                 .contains("it was planned at epoch 1, and group 'orders' is at epoch 2 with primary db-3");
         assertThat(hactl("plan", "orders").out()).containsPattern("Expected: \\d+ ms without writes, the median of 1");
     }
 
     @Test
-    void aPlanOfAFailoverSaysWhatMayBeLostAndCanBeSavedAsJson() throws IOException {
+    void failoverPlanShowsPossibleLossAndSavesAsJson() throws IOException {
         Path saved = directory.resolve("plan.json");
         Files.writeString(
                 saved, hactl("plan", "orders", "--failover", "-o", "json").out());
         assertThat(hactl("plan", "orders", "--failover").out())
                 .contains("failover from db-1 to db-2", "nothing that was acknowledged");
         arbiter.server("orders/db-2").state = ServerState.HUNG;
-        Result unfit = hactl("apply", saved.toString(), REASON);
-        assertThat(unfit.code()).isEqualTo(1);
-        assertThat(unfit.err()).contains("db-2 can't be promoted: it is hung");
+        HactlResult ineligible = hactl("apply", saved.toString(), REASON);
+        assertThat(ineligible.code()).isEqualTo(1);
+        assertThat(ineligible.err()).contains("db-2 can't be promoted: it is hung");
 
         Files.writeString(saved, "kind: switchover\n");
         assertThat(hactl("apply", saved.toString(), REASON).err())
@@ -454,14 +454,14 @@ class HactlTest {
     }
 
     @Test
-    void aFencedReplicaServesNobodyUntilItIsUnfenced() {
-        Result primary = hactl("fence", "orders", "db-1", REASON);
+    void fencedReplicaIsOutOfServiceUntilUnfenced() {
+        HactlResult primary = hactl("fence", "orders", "db-1", REASON);
         assertThat(primary.code()).isEqualTo(1);
         assertThat(primary.err()).contains("db-1 is the primary of group 'orders'", "hactl switchover orders");
-        Result fenced = hactl("fence", "orders", "db-3", REASON);
+        HactlResult fenced = hactl("fence", "orders", "db-3", REASON);
         assertThat(fenced.code()).as(fenced.err()).isZero();
-        Result shown = hactl("group", "show", "orders");
-        assertThat(shown.out())
+        HactlResult show = hactl("group", "show", "orders");
+        assertThat(show.out())
                 .containsPattern("db-3 +north +127.0.1.3:3306 +fenced +running")
                 .containsPattern("MEMBER_OUT_OF_SERVICE db-3: .*planned work.\n.*hactl unfence orders db-3 --reason");
         assertThat(hactl("log", "orders").out()).contains("member-fenced", "db-3 no longer counts as an acknowledger");
@@ -478,9 +478,9 @@ class HactlTest {
     }
 
     @Test
-    void aSwitchoverCanBeScheduledSeenAndCancelled() throws Exception {
+    void schedulesShowsAndCancelsSwitchover() throws Exception {
         String soon = LocalDateTime.now(ZoneId.systemDefault()).plusHours(2).toString();
-        Result scheduled = hactl("switchover", "orders", "--to", "db-2", "--at", soon, REASON);
+        HactlResult scheduled = hactl("switchover", "orders", "--to", "db-2", "--at", soon, REASON);
         assertThat(scheduled.code()).as(scheduled.err()).isZero();
         assertThat(scheduled.out()).contains("group 'orders': switchover to db-2 at 2");
         assertThat(hactl("status").out())
@@ -498,17 +498,17 @@ class HactlTest {
                 .contains("--at: 'tonight' (must be a time as");
 
         ZonedDateTime now = ZonedDateTime.parse("2026-12-18T22:00:00+01:00[Europe/Berlin]");
-        assertThat(Instant.ofEpochMilli(Moments.wallMillis("--at", "03:30", now)))
+        assertThat(Instant.ofEpochMilli(TimeParser.parseMillis("--at", "03:30", now)))
                 .isEqualTo("2026-12-19T02:30:00Z");
-        assertThat(Instant.ofEpochMilli(Moments.wallMillis("--at", "2026-12-24T03:30", now)))
+        assertThat(Instant.ofEpochMilli(TimeParser.parseMillis("--at", "2026-12-24T03:30", now)))
                 .isEqualTo("2026-12-24T02:30:00Z");
-        assertThat(Instant.ofEpochMilli(Moments.wallMillis("--at", "2026-12-24T03:30-05:00", now)))
+        assertThat(Instant.ofEpochMilli(TimeParser.parseMillis("--at", "2026-12-24T03:30-05:00", now)))
                 .isEqualTo("2026-12-24T08:30:00Z");
     }
 
     @Test
-    void promoteWaitsUntilTheSwitchIsComplete() {
-        Result result = hactl("promote", "orders", "db-3", REASON);
+    void promoteWaitsForCompletion() {
+        HactlResult result = hactl("promote", "orders", "db-3", REASON);
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
@@ -523,8 +523,8 @@ class HactlTest {
     }
 
     @Test
-    void switchoverSaysHowLongWritesWereFrozen() {
-        Result result = hactl("switchover", "orders", "--to", "db-3", REASON);
+    void switchoverReportsWritePause() {
+        HactlResult result = hactl("switchover", "orders", "--to", "db-3", REASON);
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
@@ -534,19 +534,19 @@ class HactlTest {
     }
 
     @Test
-    void aSwitchoverToAHungMemberIsRefused() {
-        arbiter.server("orders/db-3").obeys = false;
+    void rejectsSwitchoverToHungMember() {
+        arbiter.server("orders/db-3").appliesGoals = false;
         arbiter.server("orders/db-3").state = ServerState.HUNG;
 
-        Result refused = hactl("switchover", "orders", "--to", "db-3", REASON);
+        HactlResult rejected = hactl("switchover", "orders", "--to", "db-3", REASON);
 
-        assertThat(refused.code()).isEqualTo(1);
-        assertThat(refused.err()).contains("db-3 can't be promoted: it is hung");
+        assertThat(rejected.code()).isEqualTo(1);
+        assertThat(rejected.err()).contains("db-3 can't be promoted: it is hung");
     }
 
     @Test
-    void demoteLetsTheArbiterChoose() throws IOException {
-        Result result = hactl("demote", "orders", "db-1", REASON, "-o", "json");
+    void demoteLetsArbiterSelectCandidate() throws IOException {
+        HactlResult result = hactl("demote", "orders", "db-1", REASON, "-o", "json");
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.json().at("/accepted").asBoolean()).isTrue();
@@ -555,10 +555,10 @@ class HactlTest {
     }
 
     @Test
-    void aSwitchThatIsNotCompleteInTimeEndsWithSix() {
-        arbiter.server("orders/db-1").obeys = false;
+    void switchTimeoutExitsWithSix() {
+        arbiter.server("orders/db-1").appliesGoals = false;
 
-        Result result = hactl("promote", "orders", "db-3", REASON, "--wait-limit", "1");
+        HactlResult result = hactl("promote", "orders", "db-3", REASON, "--wait-limit", "1");
 
         assertThat(result.code()).isEqualTo(6);
         assertThat(result.err())
@@ -567,16 +567,16 @@ class HactlTest {
     }
 
     @Test
-    void noWaitReturnsAtOnce() {
-        arbiter.server("orders/db-1").obeys = false;
+    void noWaitReturnsImmediately() {
+        arbiter.server("orders/db-1").appliesGoals = false;
 
         assertThat(hactl("promote", "orders", "db-3", REASON, "--no-wait").code())
                 .isZero();
     }
 
     @Test
-    void aRefusalSaysWhyAndEndsWithOne() throws IOException {
-        Result result = hactl("promote", "orders", "db-1", REASON, "-o", "json");
+    void rejectionPrintsReasonAndExitsWithOne() throws IOException {
+        HactlResult result = hactl("promote", "orders", "db-1", REASON, "-o", "json");
 
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.err()).isEqualTo("hactl: refused: db-1 is the primary of group 'orders' already\n");
@@ -584,24 +584,24 @@ class HactlTest {
     }
 
     @Test
-    void dataLossIsConfirmedOrGivenUp() {
+    void dataLossRequiresConfirmation() {
         arbiter.server("orders/db-1").state = ServerState.DEAD;
         Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
-        String[] act = {"promote", "orders", "db-3", REASON, "--accept-data-loss"};
+        String[] command = {"promote", "orders", "db-3", REASON, "--accept-data-loss"};
 
-        Result noTerminal = hactl(environment, "", false, act);
+        HactlResult noTerminal = hactl(environment, "", false, command);
         assertThat(noTerminal.code()).isEqualTo(2);
         assertThat(noTerminal.err()).contains("There is no terminal to ask on: add --yes");
-        Result wrong = hactl(environment, "yes\n", true, act);
-        assertThat(wrong.code()).isEqualTo(2);
-        assertThat(wrong.err()).contains("Type orders to go on").contains("not confirmed; nothing was done");
-        Result right = hactl(environment, "orders\n", true, act);
-        assertThat(right.code()).as(right.err()).isZero();
+        HactlResult unconfirmed = hactl(environment, "yes\n", true, command);
+        assertThat(unconfirmed.code()).isEqualTo(2);
+        assertThat(unconfirmed.err()).contains("Type orders to go on").contains("not confirmed; nothing was done");
+        HactlResult confirmed = hactl(environment, "orders\n", true, command);
+        assertThat(confirmed.code()).as(confirmed.err()).isZero();
         assertThat(hactl("log", "orders", "--limit", "1").out()).contains("a person accepted that acknowledged writes");
     }
 
     @Test
-    void whatIsWrongWithAMemberThatIsWorkedOnIsExpected() {
+    void downtimeDowngradesMemberProblems() {
         assertThat(hactl("downtime", "orders", "db-1", "--for", "2h", REASON).err())
                 .contains(
                         "refused: db-1 is the primary of group 'orders' (first: hactl switchover orders --reason ...)");
@@ -648,7 +648,7 @@ class HactlTest {
                 .containsPattern("FAILOVER_PAUSED.*alice@desk.*\n.*hactl resume --fleet --reason");
         assertThat(hactl("resume", "--fleet", REASON).code()).isZero();
         assertThat(hactl("resume", "orders", REASON).code()).isZero();
-        Result again = hactl("resume", "orders", REASON);
+        HactlResult again = hactl("resume", "orders", REASON);
         assertThat(again.code()).isEqualTo(1);
         assertThat(again.err()).contains("group 'orders' isn't paused");
         assertThat(hactl("log", "orders").out())
@@ -657,8 +657,8 @@ class HactlTest {
     }
 
     @Test
-    void aFailoverIsAcknowledged() {
-        Result early = hactl("ack", "orders", REASON);
+    void ackClearsFailoverCooldown() {
+        HactlResult early = hactl("ack", "orders", REASON);
         assertThat(early.code()).isEqualTo(1);
         assertThat(early.err()).contains("group 'orders' has no failover that isn't acknowledged");
         arbiter.server("orders/db-1").state = ServerState.DEAD;
@@ -671,7 +671,7 @@ class HactlTest {
     }
 
     @Test
-    void aNoteStandsInTheSwitchLog() {
+    void noteAppearsInAuditLog() {
         assertThat(hactl("note", "orders", "--switch", "7", REASON).err())
                 .contains("group 'orders' has no switch 7 (must be 1 to 1)");
         assertThat(hactl("note", "orders", REASON).out()).contains("noted at switch 1 of group 'orders'");
@@ -679,19 +679,20 @@ class HactlTest {
     }
 
     @Test
-    void aGroupsPriorityIsSetWithinItsRange() {
+    void groupPriorityMustBeInRange() {
         assertThat(hactl("group", "set", "orders", REASON).err()).contains("nothing to change: give --durability");
-        Result set = hactl("group", "set", "orders", "--priority", "1", REASON);
+        HactlResult set = hactl("group", "set", "orders", "--priority", "1", REASON);
         assertThat(set.out()).contains("wait, priority 1 (before: lossless, on-no-acknowledger wait)");
-        Result out = hactl("group", "set", "orders", "--priority", "10", REASON);
-        assertThat(out.code()).isEqualTo(1);
-        assertThat(out.err()).contains("priority is 10 (must be 1, switched first, to 9, switched last)");
+        HactlResult outOfRange = hactl("group", "set", "orders", "--priority", "10", REASON);
+        assertThat(outOfRange.code()).isEqualTo(1);
+        assertThat(outOfRange.err()).contains("priority is 10 (must be 1, switched first, to 9, switched last)");
         assertThat(hactl("group", "show", "orders").out()).contains("priority 1");
     }
 
     @Test
-    void aTrafficClassHasANameOfItsOwn() {
-        Result set = hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "replicas", REASON);
+    void trafficClassHasOwnDnsName() {
+        HactlResult set =
+                hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "replicas", REASON);
         assertThat(set.out())
                 .contains("traffic class 'marketing' of group 'orders': pinned to db-3, falls back to replicas");
         assertThat(hactl("group", "show", "orders").out())
@@ -715,10 +716,10 @@ class HactlTest {
     }
 
     @Test
-    void theDnsIsShownWithEachServerAndWhatItDoesNotShow() {
-        Result well = hactl("dns");
-        assertThat(well.code()).isZero();
-        assertThat(well.out())
+    void dnsShowsServersAndDifferences() {
+        HactlResult healthy = hactl("dns");
+        assertThat(healthy.code()).isZero();
+        assertThat(healthy.out())
                 .contains("Zone db.test, kept by a test")
                 .contains("127.0.0.53:53  shows everything as it should be")
                 .containsPattern("orders-rw +127.0.1.1 +1 s +orders +1 +served");
@@ -729,15 +730,15 @@ class HactlTest {
         assertThat(hactl("dns").out())
                 .contains("127.0.0.53:53  is wrong for 1 of 1 groups")
                 .contains("orders: unreachable: it doesn't answer");
-        Result differing = hactl("dns", "diff", "orders");
-        assertThat(differing.code()).isEqualTo(1);
-        assertThat(differing.out()).isEqualTo("orders  127.0.0.53:53  unreachable: it doesn't answer\n");
+        HactlResult diff = hactl("dns", "diff", "orders");
+        assertThat(diff.code()).isEqualTo(1);
+        assertThat(diff.out()).isEqualTo("orders  127.0.0.53:53  unreachable: it doesn't answer\n");
         assertThat(hactl("dns", "diff", "nobody").err()).contains("no group 'nobody' (known: orders)");
         assertThat(hactl("dns", "repair", "--wait", "1", REASON).code()).isEqualTo(6);
     }
 
     @Test
-    void recordsBesideThoseOfGroupsAreSetAndRemoved() {
+    void setsAndRemovesStaticRecords() {
         assertThat(hactl("dns", "set", "Mail", "a", "10.0.0.9", "10.0.0.10", "--ttl", "30", REASON)
                         .out())
                 .contains("set: mail A 30 s: 10.0.0.9, 10.0.0.10");
@@ -753,7 +754,7 @@ class HactlTest {
     }
 
     @Test
-    void aTrafficClassWithoutMeaningIsRefused() {
+    void rejectsInvalidTrafficClass() {
         assertThat(hactl("class", "set", "orders", "marketing", "--pin", "db-9", REASON)
                         .err())
                 .contains("no member 'db-9' in group 'orders' (known: db-1, db-2, db-3)");
@@ -791,7 +792,7 @@ class HactlTest {
             """;
 
     @Test
-    void endpointsAreSetJudgedSwitchedByHandAndRemoved() throws IOException {
+    void setsChecksOverridesAndRemovesEndpoints() throws IOException {
         assertThat(hactl("endpoint", "list").out()).contains("There are no groups of endpoints");
         assertThat(hactl("endpoint", "set", "web", endpointFile(WEB), REASON).out())
                 .contains("set: n-1 10.1.0.1 in n1, n-2 10.1.0.2 in n1, s-1 2001:db8::1 in s1; all of the healthy, 1 at"
@@ -801,8 +802,8 @@ class HactlTest {
                 .contains("ENDPOINT_UNCHECKED web: n-1 (10.1.0.1)")
                 .containsPattern("ENDPOINT_UNCHECKED web: .*from m1");
 
-        arbiter.findsEndpoints("web", Map.of("n-1", true, "n-2", false, "s-1", true));
-        Result show = hactl("endpoint", "show", "web");
+        arbiter.reportEndpoints("web", Map.of("n-1", true, "n-2", false, "s-1", true));
+        HactlResult show = hactl("endpoint", "show", "web");
         assertThat(show.code()).as(show.err()).isZero();
         assertThat(show.out())
                 .contains("Endpoints web, mode all, min-healthy 1, TTL 5 s")
@@ -837,13 +838,13 @@ class HactlTest {
         assertThat(hactl("log", "web").out()).contains("endpoint-ordered").contains("endpoints-judged");
 
         assertThat(hactl("endpoint", "remove", "web", REASON).code()).isZero();
-        Result gone = hactl("endpoint", "show", "web");
-        assertThat(gone.code()).isEqualTo(5);
-        assertThat(gone.err()).contains("no group of endpoints 'web' (there is none)");
+        HactlResult removed = hactl("endpoint", "show", "web");
+        assertThat(removed.code()).isEqualTo(5);
+        assertThat(removed.err()).contains("no group of endpoints 'web' (there is none)");
     }
 
     @Test
-    void theWholeOfAGroupOfEndpointsComesBackAsJson() throws IOException {
+    void endpointGroupJsonIncludesAllSettings() throws IOException {
         hactl("endpoint", "set", "web", endpointFile(WEB), REASON);
         JsonNode json = hactl("endpoint", "show", "web", "-o", "json").json();
         assertThat(json.at("/settings/check/timeoutMillis").asInt()).isEqualTo(1_000);
@@ -857,15 +858,15 @@ class HactlTest {
     }
 
     @Test
-    void endpointsThatCantBeAreRefusedWithEveryMistakeOfTheFile() throws IOException {
-        Result mistakes = hactl("endpoint", "set", "web", endpointFile("""
+    void rejectsInvalidEndpointsAndListsAllErrors() throws IOException {
+        HactlResult errors = hactl("endpoint", "set", "web", endpointFile("""
                         mod: first
                         check: {kind: tcp, port: 0, path: /up}
                         endpoints:
                           a: {site: n1, weight: 0}
                         """), REASON);
-        assertThat(mistakes.code()).isEqualTo(2);
-        assertThat(mistakes.err())
+        assertThat(errors.code()).isEqualTo(2);
+        assertThat(errors.err())
                 .contains("mod")
                 .contains("check.port: 0")
                 .contains("check.path")
@@ -888,10 +889,10 @@ class HactlTest {
     }
 
     @Test
-    void mastersAreAddedRemovedAndLedByName() {
+    void addsAndRemovesMastersAndTransfersLeadership() {
         assertThat(hactl("master", "list").out()).containsPattern("m3 +unreachable +127.0.0.3:7100");
         assertThat(hactl("master", "add", "127.0.0.4:7100", REASON).code()).isZero();
-        assertThat(arbiter.lastMastersCommand).isInstanceOf(Act.AddMaster.class);
+        assertThat(arbiter.lastMastersCommand).isInstanceOf(AdminCommand.AddMaster.class);
         assertThat(hactl("master", "remove", "m3", REASON).code()).isEqualTo(2);
         assertThat(hactl("master", "remove", "m3", REASON, "--yes").code()).isZero();
         assertThat(arbiter.lastMastersCommand).hasFieldOrPropertyWithValue("member", "127.0.0.3:7100");
@@ -901,10 +902,10 @@ class HactlTest {
     }
 
     @Test
-    void goesOnToTheLeader() throws IOException {
-        try (ArbiterOfOne follower = new ArbiterOfOne()) {
-            follower.leads = false;
-            follower.leaderElsewhere = Endpoint.parse(arbiter.address());
+    void followsRedirectToLeader() throws IOException {
+        try (SingleNodeArbiter follower = new SingleNodeArbiter()) {
+            follower.isLeader = false;
+            follower.otherLeader = HostPort.parse(arbiter.address());
             Map<String, String> environment = Map.of("HA_MASTERS", follower.address());
 
             assertThat(hactl(environment, "", false, "group", "list").out()).contains("orders");
@@ -914,61 +915,61 @@ class HactlTest {
     }
 
     @Test
-    void withoutALeaderStatusShowsWhatOneMasterKnowsAndEndsWithFour() {
-        arbiter.leads = false;
+    void statusWithoutLeaderShowsLocalStateAndExitsWithFour() {
+        arbiter.isLeader = false;
 
-        Result status = hactl("status", "--timeout", "0.5");
+        HactlResult status = hactl("status", "--timeout", "0.5");
         assertThat(status.code()).isEqualTo(4);
         assertThat(status.out()).contains("critical NO_LEADER: ", "Recover from a lost quorum", "orders");
-        Result pause = hactl("pause", "--fleet", REASON, "--timeout", "0.5");
+        HactlResult pause = hactl("pause", "--fleet", REASON, "--timeout", "0.5");
         assertThat(pause.code()).isEqualTo(4);
         assertThat(pause.err()).contains("there is no leader");
     }
 
     @Test
-    void aLeaderThatRespondsIsNotCalledUnreachable() throws IOException {
-        arbiter.leads = false;
-        arbiter.leaderElsewhere = Endpoint.parse(arbiter.address().toString());
+    void respondingLeaderIsNotReportedUnreachable() throws IOException {
+        arbiter.isLeader = false;
+        arbiter.otherLeader = HostPort.parse(arbiter.address().toString());
         assertThat(hactl("status").err()).contains("responds, but is not acting as the leader");
 
-        arbiter.leaderElsewhere = Endpoint.parse("127.0.0.1:" + freePort());
+        arbiter.otherLeader = HostPort.parse("127.0.0.1:" + freePort());
         assertThat(hactl("status").err()).contains("can't be reached");
     }
 
     @Test
-    void triesMastersInTurnAndNamesEachThatIsUnreachable() throws IOException {
+    void triesMastersInOrderAndListsUnreachableOnes() throws IOException {
         String dead = "127.0.0.1:" + freePort();
 
         assertThat(hactl("--masters", dead + "," + arbiter.address(), "status").code())
                 .isZero();
-        Result none = hactl("status", "--masters", dead);
+        HactlResult none = hactl("status", "--masters", dead);
         assertThat(none.code()).isEqualTo(3);
         assertThat(none.err()).contains("no master can be reached: " + dead + " refuses connections");
     }
 
     @Test
-    void aMasterThatNeverAnswersIsGivenUpInTime() throws IOException {
-        try (ServerSocket silent = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
-            String address = "127.0.0.1:" + silent.getLocalPort();
+    void unresponsiveMasterTimesOut() throws IOException {
+        try (ServerSocket unresponsive = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
+            String address = "127.0.0.1:" + unresponsive.getLocalPort();
 
             assertThat(hactl("status", "--masters", address, "--timeout", "0.3").code())
                     .isEqualTo(3);
-            Result act = hactl("pause", "--fleet", REASON, "--masters", address, "--timeout", "0.3");
-            assertThat(act.code()).isEqualTo(6);
-            assertThat(act.err()).contains("the command was sent and no answer came");
+            HactlResult pause = hactl("pause", "--fleet", REASON, "--masters", address, "--timeout", "0.3");
+            assertThat(pause.code()).isEqualTo(6);
+            assertThat(pause.err()).contains("the command was sent and no answer came");
         }
     }
 
     @Test
-    void whatIsNotThereEndsWithFive() {
-        Result group = hactl("group", "show", "nope");
+    void notFoundExitsWithFive() {
+        HactlResult group = hactl("group", "show", "nope");
         assertThat(group.code()).isEqualTo(5);
         assertThat(group.err()).isEqualTo("hactl: no group 'nope' (known: orders)\n");
         assertThat(hactl("why", "nope").code()).isEqualTo(5);
         assertThat(hactl("log", "nope").code()).isEqualTo(5);
         assertThat(hactl("log", "orders", "--switch", "99").code()).isEqualTo(5);
         assertThat(hactl("pause", "nope", REASON).code()).isEqualTo(5);
-        Result member = hactl("promote", "orders", "db-9", REASON);
+        HactlResult member = hactl("promote", "orders", "db-9", REASON);
         assertThat(member.code()).isEqualTo(5);
         assertThat(member.err()).contains("no member 'db-9' in group 'orders' (known: db-1, db-2, db-3)");
     }
@@ -990,27 +991,27 @@ class HactlTest {
                 "log --switch 2",
                 "log --limit 0"
             })
-    void aWrongCommandLineEndsWithTwo(String line) {
-        Result result = hactl(line.isEmpty() ? new String[0] : line.split(" ", -1));
+    void usageErrorExitsWithTwo(String line) {
+        HactlResult result = hactl(line.isEmpty() ? new String[0] : line.split(" ", -1));
 
         assertThat(result.code()).isEqualTo(2);
         assertThat(result.err()).isNotBlank();
     }
 
     @Test
-    void mastersComeFromTheSettingsFileToo() throws IOException {
+    void readsMastersFromSettingsFile() throws IOException {
         assertThat(hactl(Map.of(), "", false, "status").err()).contains("give --masters HOST:PORT,...");
         Path file = directory.resolve("hactl.yaml");
         Files.writeString(file, "masters: [\"" + arbiter.address() + "\"]\n");
         assertThat(hactl(Map.of(), "", false, "status").code()).isZero();
         Files.writeString(file, "master: [\"" + arbiter.address() + "\"]\n");
-        Result wrong = hactl(Map.of(), "", false, "status");
-        assertThat(wrong.code()).isEqualTo(2);
-        assertThat(wrong.err()).contains("hactl.yaml:1: master:");
+        HactlResult invalid = hactl(Map.of(), "", false, "status");
+        assertThat(invalid.code()).isEqualTo(2);
+        assertThat(invalid.err()).contains("hactl.yaml:1: master:");
     }
 
     @Test
-    void helpNamesTheExitCodesAndVersionTheBuild() {
+    void printsHelpVersionAndCompletion() {
         assertThat(hactl("--help").out())
                 .contains("Exit codes:")
                 .contains("3   no master can be reached")
@@ -1020,7 +1021,7 @@ class HactlTest {
     }
 
     @Test
-    void theServerRefusesWhatAWebPageCouldSend() throws IOException, InterruptedException {
+    void serverRejectsCrossSiteAndMalformedRequests() throws IOException, InterruptedException {
         String command = "{\"action\":\"pause\",\"by\":\"x\",\"reason\":\"y\"}";
 
         assertThat(send("POST", "/v1/commands", command).body()).contains("needs the header X-HA-Arbiter");
@@ -1048,7 +1049,7 @@ class HactlTest {
     }
 
     @Test
-    void theConsoleMayUseWhatThisMasterServesAndNothingElse() throws IOException, InterruptedException {
+    void servesConsoleWithStrictContentSecurityPolicy() throws IOException, InterruptedException {
         assertThat(send("GET", "/", "", "Accept", "text/html").headers().firstValue("Location"))
                 .contains("/console/");
         HttpResponse<String> page = send("GET", "/console/", "");
@@ -1069,7 +1070,7 @@ class HactlTest {
     }
 
     @Test
-    void aPlanSaysWhatAnActWouldAnswerAndDoesNothing() throws IOException, InterruptedException {
+    void planEndpointValidatesCommandWithoutRunningIt() throws IOException, InterruptedException {
         String pause = "{\"action\":\"pause\",\"group\":\"orders\",\"by\":\"me\",\"reason\":\"work\"}";
         assertThat(send("POST", "/v1/plans", pause, "X-HA-Arbiter", "1").body())
                 .contains("\"accepted\":true", "paused");
@@ -1084,15 +1085,15 @@ class HactlTest {
     }
 
     @Test
-    void theServerAnswersProbesAndPrometheus() throws IOException, InterruptedException {
+    void servesHealthChecksAndMetrics() throws IOException, InterruptedException {
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(200);
         assertThat(send("GET", "/health", "").body()).isEqualTo("{\"healthy\":true,\"leading\":true}");
         assertThat(send("GET", "/metrics", "").statusCode()).isEqualTo(200);
         assertThat(send("GET", "/v2/x", "").body()).contains("no path /v2/x (there are GET /console");
         assertThat(send("GET", "/v1/log?limit=x", "").statusCode()).isEqualTo(400);
-        arbiter.leads = false;
+        arbiter.isLeader = false;
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(503);
-        arbiter.leaderElsewhere = Endpoint.parse("127.0.0.9:7300");
+        arbiter.otherLeader = HostPort.parse("127.0.0.9:7300");
         HttpResponse<String> redirect = send("GET", "/v1/status", "");
         assertThat(redirect.statusCode()).isEqualTo(307);
         assertThat(redirect.headers().firstValue("Location")).contains("http://127.0.0.9:7300/v1/status");

@@ -15,11 +15,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsReader;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -33,17 +33,17 @@ class ImportSentinelTest {
     @TempDir
     private Path directory;
 
-    private PlayedSentinel sentinel;
-    private PlayedSentinel.Group cache;
-    private ArbiterOfOne arbiter;
+    private FakeSentinel sentinel;
+    private FakeSentinel.Group cache;
+    private SingleNodeArbiter arbiter;
 
     @BeforeEach
     void start() throws IOException {
-        sentinel = new PlayedSentinel();
+        sentinel = new FakeSentinel();
         cache = sentinel.group("cache", "127.0.9.1:6379")
                 .replica("127.0.9.2:6379")
                 .replica("127.0.9.3:6379", "slave-priority", "0");
-        arbiter = ArbiterOfOne.withOrders();
+        arbiter = SingleNodeArbiter.withOrders();
     }
 
     @AfterEach
@@ -53,29 +53,30 @@ class ImportSentinelTest {
     }
 
     /** hactl import sentinel ADDRESS OPTION..., knowing no master. */
-    private Result alone(String... options) {
-        return hactl(Map.of(), with(sentinel.address().toString(), options));
+    private HactlResult importOffline(String... options) {
+        return hactl(Map.of(), importArgs(sentinel.address().toString(), options));
     }
 
     /** The same with masters. */
-    private Result imported(String... options) {
+    private HactlResult importOnline(String... options) {
         return hactl(
-                Map.of("HA_MASTERS", arbiter.address()), with(sentinel.address().toString(), options));
+                Map.of("HA_MASTERS", arbiter.address()),
+                importArgs(sentinel.address().toString(), options));
     }
 
-    private static String[] with(String address, String... options) {
-        List<String> words = new ArrayList<>(List.of("import", "sentinel", address));
-        words.addAll(List.of(options));
-        return words.toArray(String[]::new);
+    private static String[] importArgs(String address, String... options) {
+        List<String> args = new ArrayList<>(List.of("import", "sentinel", address));
+        args.addAll(List.of(options));
+        return args.toArray(String[]::new);
     }
 
-    private Result hactl(Map<String, String> environment, String... arguments) {
-        return Result.of(directory, environment, "", false, arguments);
+    private HactlResult hactl(Map<String, String> environment, String... arguments) {
+        return HactlResult.run(directory, environment, "", false, arguments);
     }
 
     @Test
-    void withoutApplyNoMasterIsNeededAndNothingIsChanged() {
-        Result result = alone();
+    void previewNeedsNoMasterAndChangesNothing() {
+        HactlResult result = importOffline();
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.err()).isEmpty();
@@ -100,8 +101,8 @@ class ImportSentinelTest {
     }
 
     @Test
-    void applyLetsTheMastersWaitForTheAgents() {
-        Result result = imported("--apply", "--durability", "available", "--priority", "2");
+    void applyRegistersGroupUntilAgentsReport() {
+        HactlResult result = importOnline("--apply", "--durability", "available", "--priority", "2");
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
@@ -121,19 +122,21 @@ class ImportSentinelTest {
         assertThat(hactl(masters, "log", "cache").out()).contains("group-expected");
 
         // Again, as it is now; then no more.
-        assertThat(imported("--apply").out()).contains("bounded to 10000 ms").contains("expected otherwise before");
+        assertThat(importOnline("--apply").out())
+                .contains("bounded to 10000 ms")
+                .contains("expected otherwise before");
         assertThat(hactl(masters, "group", "forget", "cache", "--reason=not yet")
                         .out())
                 .contains("group 'cache' is expected no more");
-        Result gone = hactl(masters, "group", "show", "cache");
-        assertThat(gone.code()).isEqualTo(ExitCode.NOT_FOUND);
+        HactlResult deleted = hactl(masters, "group", "show", "cache");
+        assertThat(deleted.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(hactl(masters, "group", "forget", "orders", "--yes", "--reason=not yet")
                         .err())
                 .contains("group 'orders' can't be forgotten: ");
     }
 
     @Test
-    void anAdoptedGroupAndAnOddNameAreRefusedAndTheOthersApplied() {
+    void rejectsAdoptedOrInvalidGroupsAndAppliesOthers() {
         sentinel.group("orders", "127.0.8.1:6379").replica("127.0.8.2:6379");
         sentinel.group("my_cache", "127.0.7.1:6379").replica("127.0.7.2:6379");
 
@@ -141,9 +144,9 @@ class ImportSentinelTest {
         sentinel.group("twins", "127.0.6.1:6379").replica("127.0.6.2:6379");
         Path agents = directory.resolve("agents");
 
-        Result result = imported("--apply", "--agents", agents.toString());
+        HactlResult result = importOnline("--apply", "--agents", agents.toString());
 
-        assertThat(result.code()).isEqualTo(ExitCode.REFUSED);
+        assertThat(result.code()).isEqualTo(ExitCode.REJECTED);
         assertThat(agents)
                 .isDirectoryContaining(path -> path.endsWith("cache"))
                 .isDirectoryNotContaining(path -> !path.endsWith("cache"));
@@ -158,19 +161,19 @@ class ImportSentinelTest {
     }
 
     @Test
-    void whatTheMastersCanNotPromiseIsRefused() {
-        Result lossless = imported("--apply", "--durability", "lossless");
-        assertThat(lossless.code()).isEqualTo(ExitCode.REFUSED);
+    void rejectsUnsupportedDurability() {
+        HactlResult lossless = importOnline("--apply", "--durability", "lossless");
+        assertThat(lossless.code()).isEqualTo(ExitCode.REJECTED);
         assertThat(lossless.out())
                 .contains("refused: cache: the server acknowledges writes without waiting for replicas");
 
-        Result word = imported("--apply", "--durability", "durable");
-        assertThat(word.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(word.err()).contains("durability: 'durable' (must be one of lossless, bounded, available)");
+        HactlResult invalid = importOnline("--apply", "--durability", "durable");
+        assertThat(invalid.code()).isEqualTo(ExitCode.USAGE);
+        assertThat(invalid.err()).contains("durability: 'durable' (must be one of lossless, bounded, available)");
     }
 
     @Test
-    void whatIsWrongIsNamed() throws IOException {
+    void reportsImportProblems() throws IOException {
         cache.primary("flags", "master,s_down,o_down");
         cache.replica("127.0.9.4:6379", "flags", "slave,s_down,disconnected");
         cache.replica("127.0.9.5:6379", "master-link-status", "err");
@@ -178,12 +181,12 @@ class ImportSentinelTest {
         cache.replica("redis-7.example:6379", "master-host", "127.0.9.1");
         cache.primary("notification-script", "/etc/tell.sh");
         sentinel.group("alone", "127.0.8.6:6379").primary("down-after-milliseconds", "30000");
-        try (PlayedSentinel other = new PlayedSentinel();
-                PlayedSentinel third = new PlayedSentinel()) {
+        try (FakeSentinel other = new FakeSentinel();
+                FakeSentinel third = new FakeSentinel()) {
             other.group("cache", "127.0.9.2:6379");
-            cache.others.addAll(List.of(other.address(), third.address(), new Endpoint("127.0.0.1", 1)));
+            cache.otherSentinels.addAll(List.of(other.address(), third.address(), new HostPort("127.0.0.1", 1)));
 
-            String out = alone().out();
+            String out = importOffline().out();
 
             assertThat(out)
                     .containsPattern("IMPORT_SERVER_UNHEALTHY 127.0.9.1:6379: .*s_down,o_down")
@@ -204,14 +207,14 @@ class ImportSentinelTest {
     }
 
     @Test
-    void aLoopbackAddressIsAnotherMachineElsewhere() {
-        WatchedGroup group = new WatchedGroup(
-                "cache", new Endpoint("127.0.0.1", 6379), List.of(), 2, 1_000, 60_000, 1, "", "", List.of(), List.of());
+    void reportsLoopbackAddressFromRemoteSentinel() {
+        SentinelMasterInfo group = new SentinelMasterInfo(
+                "cache", new HostPort("127.0.0.1", 6379), List.of(), 2, 1_000, 60_000, 1, "", "", List.of(), List.of());
         assertThat(ImportedGroup.of(
                                 group,
                                 List.of(group),
-                                new Endpoint("10.0.1.21", 26_379),
-                                org.haarbiter.admin.PolicyChange.NONE)
+                                new HostPort("10.0.1.21", 26_379),
+                                org.haarbiter.common.api.PolicyPatch.NONE)
                         .problems())
                 .anyMatch(problem -> problem.code() == ProblemCode.IMPORT_ADDRESS_UNSUITABLE
                         && problem.subject().equals("127.0.0.1:6379"));
@@ -219,7 +222,7 @@ class ImportSentinelTest {
 
     @Test
     void jsonIsOneObject() throws IOException {
-        Result result = imported("--apply", "-o", "json");
+        HactlResult result = importOnline("--apply", "-o", "json");
 
         assertThat(result.out().lines()).hasSize(1);
         JsonNode json = new ObjectMapper().readTree(result.out());
@@ -231,31 +234,31 @@ class ImportSentinelTest {
     }
 
     @Test
-    void onlyTheGroupsThatWereAskedFor() {
+    void importsOnlyRequestedGroups() {
         sentinel.group("sessions", "127.0.8.1:6379").replica("127.0.8.2:6379");
         sentinel.group("carts", "127.0.7.1:6379").replica("127.0.7.2:6379");
 
-        assertThat(alone("--group", "sessions,carts").out())
+        assertThat(importOffline("--group", "sessions,carts").out())
                 .contains("Group carts", "Group sessions")
                 .doesNotContain("Group cache");
-        Result unknown = alone("--group", "sesions");
+        HactlResult unknown = importOffline("--group", "sesions");
         assertThat(unknown.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(unknown.err())
                 .contains("--group: the Sentinel " + sentinel.address()
                         + " watches no group 'sesions' (known: cache, carts, sessions)");
         sentinel.groups.clear();
-        Result none = alone();
+        HactlResult none = importOffline();
         assertThat(none.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(none.err()).contains("watches no group");
     }
 
     @Test
-    void theAgentsSettingsAreWrittenOnceAndNeverOver() throws IOException {
+    void writesAgentSettingsWithoutOverwriting() throws IOException {
         // Two servers of one host need ports and directories of their own.
         sentinel.group("sessions", "127.0.9.1:6380").replica("127.0.9.2:6380");
         Path agents = directory.resolve("agents");
 
-        Result result = imported("--agents", agents.toString());
+        HactlResult result = importOnline("--agents", agents.toString());
 
         assertThat(result.code()).as(result.err()).isZero();
         try (Stream<Path> files = Files.walk(agents)) {
@@ -273,24 +276,24 @@ class ImportSentinelTest {
             assertThat(root.groupName("group")).isEqualTo("sessions");
             assertThat(root.name("member")).isEqualTo("127.0.9.2-6380");
             assertThat(root.name("site")).isEqualTo("main");
-            assertThat(root.endpoint("address")).isEqualTo(new Endpoint("127.0.9.2", 6380));
-            assertThat(root.endpoint("agent-address")).isEqualTo(new Endpoint("127.0.9.2", 7402));
-            assertThat(root.endpoints("masters", 1, 9))
+            assertThat(root.hostPort("address")).isEqualTo(new HostPort("127.0.9.2", 6380));
+            assertThat(root.hostPort("agent-address")).isEqualTo(new HostPort("127.0.9.2", 7402));
+            assertThat(root.hostPorts("masters", 1, 9))
                     .containsExactly(
-                            new Endpoint("127.0.0.1", 7200),
-                            new Endpoint("127.0.0.2", 7200),
-                            new Endpoint("127.0.0.3", 7200));
+                            new HostPort("127.0.0.1", 7200),
+                            new HostPort("127.0.0.2", 7200),
+                            new HostPort("127.0.0.3", 7200));
             assertThat(root.path("state-directory"))
                     .isEqualTo(Path.of("/var/lib/ha-arbiter/agent/sessions-127.0.9.2-6380"));
             assertThat(Timing.read(root.section("timing"))).isEqualTo(Timing.Profile.NORMAL.timing());
             assertThat(root.string("engine")).isEqualTo("redis");
-            Section server = root.section("server");
+            SettingsSection server = root.section("server");
             assertThat(server.path("credentials-file")).isAbsolute();
             return file;
         });
 
         String before = Files.readString(file);
-        Result again = imported("--apply", "--agents", agents.toString());
+        HactlResult again = importOnline("--apply", "--agents", agents.toString());
         assertThat(again.code()).isEqualTo(ExitCode.USAGE);
         assertThat(again.err()).contains("is there already (must be a directory without it; nothing was written)");
         assertThat(Files.readString(file)).isEqualTo(before);
@@ -301,10 +304,10 @@ class ImportSentinelTest {
     }
 
     @Test
-    void withoutMastersTheirAddressesAreLeftToFillIn() throws IOException {
+    void leavesMasterAddressesEmptyWhenUnknown() throws IOException {
         Path agents = directory.resolve("agents");
 
-        Result result = alone("--agents", agents.toString(), "--profile", "fast", "--site", "north");
+        HactlResult result = importOffline("--agents", agents.toString(), "--profile", "fast", "--site", "north");
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.err()).contains("'masters' is left empty in the agents' settings");
@@ -316,19 +319,19 @@ class ImportSentinelTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"sentinel", "host:port", "host:70000", ":26379", "10.0.0.1:26379:1"})
-    void whatIsNoAddressIsRefused(String address) {
-        Result result = hactl(Map.of(), with(address));
+    void rejectsInvalidAddress(String address) {
+        HactlResult result = hactl(Map.of(), importArgs(address));
         assertThat(result.code()).isEqualTo(ExitCode.USAGE);
         assertThat(result.err().lines()).singleElement().asString().startsWith("hactl: the Sentinel's address: ");
     }
 
     @Test
-    void nobodyAnswers() throws IOException {
+    void reportsUnreachableSentinel() throws IOException {
         // Taken, so that no other program gets it, and not listened at.
-        try (Socket taken = new Socket()) {
-            taken.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-            Endpoint closed = new Endpoint("127.0.0.1", taken.getLocalPort());
-            Result result = hactl(Map.of(), with(closed.toString()));
+        try (Socket reserved = new Socket()) {
+            reserved.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+            HostPort closed = new HostPort("127.0.0.1", reserved.getLocalPort());
+            HactlResult result = hactl(Map.of(), importArgs(closed.toString()));
             assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
             assertThat(result.err().lines())
                     .singleElement()
@@ -337,65 +340,65 @@ class ImportSentinelTest {
                             "hactl: nobody answers at " + closed
                                     + ": the connection is refused (must be the address of a Redis Sentinel, whose usual port is 26379)");
         }
-        Result unknown = hactl(Map.of(), with("no-such-host.invalid:26379"));
+        HactlResult unknown = hactl(Map.of(), importArgs("no-such-host.invalid:26379"));
         assertThat(unknown.code()).isEqualTo(ExitCode.UNREACHABLE);
         assertThat(unknown.err()).contains("nobody answers at no-such-host.invalid:26379: the host name isn't known");
     }
 
     @Test
-    void whoAnswersIsNoSentinel() {
-        sentinel.always = "-ERR unknown command 'SENTINEL', with args beginning with: 'MASTERS' \r\n";
-        Result redis = alone();
+    void rejectsServerThatIsNotSentinel() {
+        sentinel.fixedReply = "-ERR unknown command 'SENTINEL', with args beginning with: 'MASTERS' \r\n";
+        HactlResult redis = importOffline();
         assertThat(redis.code()).isEqualTo(ExitCode.USAGE);
         assertThat(redis.err())
                 .contains(sentinel.address() + " isn't a Redis Sentinel but a plain Redis: it answers 'ERR");
 
-        sentinel.always = "HTTP/1.1 400 Bad Request\r\n\r\n";
-        Result http = alone();
+        sentinel.fixedReply = "HTTP/1.1 400 Bad Request\r\n\r\n";
+        HactlResult http = importOffline();
         assertThat(http.code()).isEqualTo(ExitCode.USAGE);
         assertThat(http.err().lines())
                 .singleElement()
                 .asString()
                 .startsWith("hactl: whoever answers isn't a Redis Sentinel at " + sentinel.address());
 
-        sentinel.always = "";
+        sentinel.fixedReply = "";
         cache.primary("port", "none");
-        Result odd = alone();
-        assertThat(odd.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(odd.err()).contains("isn't a Redis Sentinel: '127.0.9.1' and 'none' aren't an address");
+        HactlResult malformed = importOffline();
+        assertThat(malformed.code()).isEqualTo(ExitCode.USAGE);
+        assertThat(malformed.err()).contains("isn't a Redis Sentinel: '127.0.9.1' and 'none' aren't an address");
     }
 
     @Test
-    void silenceEnds() {
-        sentinel.always = "*1\r\n";
-        Result result = alone("--timeout", "0.3");
+    void incompleteReplyTimesOut() {
+        sentinel.fixedReply = "*1\r\n";
+        HactlResult result = importOffline("--timeout", "0.3");
         assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
         assertThat(result.err()).contains("nobody answers at " + sentinel.address() + ": no answer in time");
     }
 
     @Test
-    void theSentinelsPassword() throws IOException {
+    void authenticatesWithCredentialsFile() throws IOException {
         sentinel.password = "secret";
-        Result none = alone();
+        HactlResult none = importOffline();
         assertThat(none.code()).isEqualTo(ExitCode.USAGE);
         assertThat(none.err()).contains("wants a login, and none was given").contains("--credentials-file");
 
         Path file = directory.resolve("sentinel.yaml");
         Files.writeString(file, "user: default\npassword: wrong\n");
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
-        Result open = alone("--credentials-file", file.toString());
-        assertThat(open.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(open.err()).contains("permissions rw-r--r--").contains("chmod 600");
+        HactlResult worldReadable = importOffline("--credentials-file", file.toString());
+        assertThat(worldReadable.code()).isEqualTo(ExitCode.USAGE);
+        assertThat(worldReadable.err()).contains("permissions rw-r--r--").contains("chmod 600");
 
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
-        Result wrong = alone("--credentials-file", file.toString());
-        assertThat(wrong.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(wrong.err())
+        HactlResult wrongPassword = importOffline("--credentials-file", file.toString());
+        assertThat(wrongPassword.code()).isEqualTo(ExitCode.USAGE);
+        assertThat(wrongPassword.err())
                 .contains("refuses the login of default: WRONGPASS")
                 .doesNotContain("wrong\n");
 
         Files.writeString(file, "user: default\npassword: secret\n");
-        assertThat(alone("--credentials-file", file.toString()).code()).isZero();
+        assertThat(importOffline("--credentials-file", file.toString()).code()).isZero();
     }
 
     @ParameterizedTest
@@ -410,7 +413,7 @@ class ImportSentinelTest {
         "5000, WIDE",
         "30000, WIDE"
     })
-    void theProfileWhoseSilenceIsNearest(long downAfterMillis, Timing.Profile profile) {
-        assertThat(ImportedGroup.nearest(downAfterMillis)).isEqualTo(profile);
+    void selectsProfileWithNearestHeartbeatTimeout(long downAfterMillis, Timing.Profile profile) {
+        assertThat(ImportedGroup.nearestProfile(downAfterMillis)).isEqualTo(profile);
     }
 }

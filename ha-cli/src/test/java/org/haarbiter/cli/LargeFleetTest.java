@@ -6,11 +6,11 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.master.admin.GroupLines;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.admin.GroupSummaryCache;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestReporter;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,17 +24,17 @@ class LargeFleetTest {
     private Path directory;
 
     @Test
-    void theListHasALineForEachGroupAndTheStatusCountsThem(TestReporter reporter) throws IOException {
+    void listShowsEveryGroupAndStatusCountsThem(TestReporter reporter) throws IOException {
         long before = heapBytes();
-        try (ArbiterOfOne arbiter = new ArbiterOfOne()) {
+        try (SingleNodeArbiter arbiter = new SingleNodeArbiter()) {
             for (int i = 0; i < GROUPS; i++) {
                 arbiter.addGroup("g%04d".formatted(i), i, MEMBERS);
             }
-            arbiter.settle();
+            arbiter.converge();
             long heap = heapBytes() - before;
             Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
-            Result result = Result.of(directory, environment, "", false, "group", "list");
-            Result status = Result.of(directory, environment, "", false, "status");
+            HactlResult result = HactlResult.run(directory, environment, "", false, "group", "list");
+            HactlResult status = HactlResult.run(directory, environment, "", false, "status");
             reporter.publishEntry(Map.of(
                     "groups", Integer.toString(GROUPS),
                     "heap of the arbiter, KiB", Long.toString(heap >> 10)));
@@ -50,19 +50,19 @@ class LargeFleetTest {
     }
 
     @Test
-    void oneCommandConfirmsTheAddressesOfAllGroups() throws Exception {
-        try (ArbiterOfOne arbiter = new ArbiterOfOne()) {
+    void oneCommandConfirmsAllAddresses() throws Exception {
+        try (SingleNodeArbiter arbiter = new SingleNodeArbiter()) {
             for (int i = 0; i < GROUPS; i++) {
                 arbiter.addGroup("g%04d".formatted(i), i, MEMBERS);
             }
-            arbiter.settle();
+            arbiter.converge();
             for (int i = 0; i < GROUPS * MEMBERS; i++) {
-                ArbiterOfOne.Server server = arbiter.server("g%04d/db-%d".formatted(i / MEMBERS, 1 + i % MEMBERS));
-                server.address = new Endpoint(server.address.host(), 3307);
+                SingleNodeArbiter.Server server = arbiter.server("g%04d/db-%d".formatted(i / MEMBERS, 1 + i % MEMBERS));
+                server.address = new HostPort(server.address.host(), 3307);
             }
             Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
 
-            Result result = Result.of(
+            HactlResult result = HactlResult.run(
                     directory,
                     environment,
                     "",
@@ -82,14 +82,14 @@ class LargeFleetTest {
     }
 
     @Test
-    void theKeptLineOfAQuietGroupHidesNoProblem() throws Exception {
-        try (ArbiterOfOne arbiter = new ArbiterOfOne()) {
-            for (int i = 0; i <= GroupLines.FEW; i++) {
+    void cachedSummaryDoesNotHideProblems() throws Exception {
+        try (SingleNodeArbiter arbiter = new SingleNodeArbiter()) {
+            for (int i = 0; i <= GroupSummaryCache.MAX_UNCACHED_GROUPS; i++) {
                 arbiter.addGroup("g%04d".formatted(i), i, MEMBERS);
             }
-            arbiter.settle();
-            assertThat(unwell(arbiter)).isEmpty();
-            assertThat(unwell(arbiter)).isEmpty();
+            arbiter.converge();
+            assertThat(unhealthyGroups(arbiter)).isEmpty();
+            assertThat(unhealthyGroups(arbiter)).isEmpty();
 
             arbiter.server("g0001/db-2").lagMillis = 700;
             assertThat(arbiter.status(false).get().groups().get(1).health().maxLagMillis())
@@ -97,15 +97,16 @@ class LargeFleetTest {
             arbiter.server("g0001/db-2").lagMillis = 20_000;
             Problem diskFull = Problem.warning(ProblemCode.DISK_FULL, "The disk is full.", "Free space.");
             arbiter.server("g0002/db-3").problems = List.of(diskFull);
-            assertThat(unwell(arbiter)).containsExactly("g0001", "g0002");
-            assertThat(arbiter.status(false).get().groups().get(2).problems()).containsExactly(diskFull.about("db-3"));
+            assertThat(unhealthyGroups(arbiter)).containsExactly("g0001", "g0002");
+            assertThat(arbiter.status(false).get().groups().get(2).problems())
+                    .containsExactly(diskFull.withSubject("db-3"));
 
             arbiter.dnsProblem = "no answer";
-            assertThat(unwell(arbiter)).hasSize(GroupLines.FEW + 1);
+            assertThat(unhealthyGroups(arbiter)).hasSize(GroupSummaryCache.MAX_UNCACHED_GROUPS + 1);
         }
     }
 
-    private static List<String> unwell(ArbiterOfOne arbiter) throws Exception {
+    private static List<String> unhealthyGroups(SingleNodeArbiter arbiter) throws Exception {
         return arbiter.status(false).get().groups().stream()
                 .filter(group -> !group.state().equals("ok"))
                 .map(GroupSummary::name)

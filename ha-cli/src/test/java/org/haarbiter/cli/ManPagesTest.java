@@ -6,10 +6,10 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ManPagesTest {
-    private final Map<String, String> pages = ManPages.all("1.2.3", "2026-12-18");
+    private final Map<String, String> pages = ManPages.generate("1.2.3", "2026-12-18");
 
     @Test
-    void eachCommandHasAPageWithItsArgumentsAndOptions() {
+    void eachCommandHasPageWithArgumentsAndOptions() {
         assertThat(pages)
                 .containsKeys(
                         "hactl",
@@ -27,7 +27,7 @@ class ManPagesTest {
     }
 
     @Test
-    void noLineOfTextIsTakenForARequest() {
+    void textLinesAreNotParsedAsRoffRequests() {
         pages.forEach((name, page) -> assertThat(
                         page.lines().filter(line -> line.startsWith(".") || line.startsWith("'")))
                 .as(name)

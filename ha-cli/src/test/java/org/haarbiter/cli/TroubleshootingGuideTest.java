@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.haarbiter.cli.TroubleshootingGuide.Entry;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.ProblemCode;
 import org.junit.jupiter.api.Test;
 
 class TroubleshootingGuideTest {
@@ -25,7 +25,7 @@ class TroubleshootingGuideTest {
     }
 
     @Test
-    void everyEntryHasAMeaningAnImpactAndAFix() {
+    void everyEntryHasMeaningImpactAndFix() {
         Pattern complete = Pattern.compile("(?s)[^*].{20,}\\s\\*\\*Impact:\\*\\*.{5,}\\s\\*\\*Fix:\\*\\*.{5,}");
 
         assertThat(TroubleshootingGuide.entries().stream()
@@ -36,7 +36,7 @@ class TroubleshootingGuideTest {
     }
 
     @Test
-    void noEntryUsesMarkdownThatATerminalCannotShow() {
+    void entriesUseOnlyTerminalSafeMarkdown() {
         assertThat(TroubleshootingGuide.entries().stream()
                         .filter(entry ->
                                 entry.text().lines().anyMatch(line -> line.startsWith("|") || line.startsWith("```")))
@@ -61,7 +61,7 @@ class TroubleshootingGuideTest {
     }
 
     @Test
-    void theConsoleUsesOnlyExistingCodes() throws IOException {
+    void consoleUsesOnlyExistingCodes() throws IOException {
         Pattern reference = Pattern.compile("code(?::| ===) '(\\w+)'");
         Set<String> used = new TreeSet<>();
         try (Stream<Path> files = Files.list(Path.of("../ha-master/src/main/resources/console"))) {
@@ -74,7 +74,7 @@ class TroubleshootingGuideTest {
     }
 
     @Test
-    void anEntryEndsAtTheNextHeading() {
+    void entryEndsAtNextHeading() {
         assertThat(TroubleshootingGuide.parse("""
                 # Title
                 ## Disks

@@ -35,7 +35,7 @@ public final class TestReport {
     private static final int SLOWEST_CLASSES = 15;
     private static final int MESSAGE_LENGTH = 300;
     private static final Pattern STARTED = Pattern.compile("(?m)\\[INFO\\] Running (org\\.haarbiter\\.[\\w.]+)$");
-    private static final Pattern EVIDENCE = Pattern.compile("evidence is kept in (\\S+) if this fails");
+    private static final Pattern LOG_DIR = Pattern.compile("evidence is kept in (\\S+) if this fails");
 
     private static final Pattern CLASS =
             Pattern.compile("(?m)^(?:public )?(abstract )?(?:final )?class \\w+(?:<[^{]*?>)?(?:\\s+extends (\\w+))?");
@@ -44,7 +44,7 @@ public final class TestReport {
     private final List<String> skips = new ArrayList<>();
     private final List<String> failures = new ArrayList<>();
     private final List<String> errors;
-    private final Set<String> evidence = new TreeSet<>();
+    private final Set<String> logDirs = new TreeSet<>();
     private final Set<Prerequisite> missing;
     private int passed;
     private int unexpectedSkips;
@@ -165,18 +165,18 @@ public final class TestReport {
         notRun.removeAll(unfinished);
         if (!notRun.isEmpty()) {
             this.errors.add("Test classes that did not run (a system test needs @Tag(\"servers\")): "
-                    + shortened(String.join(
+                    + truncate(String.join(
                             ", ", notRun.stream().map(TestReport::simpleName).toList())));
         }
         if (passed + failures.size() + skips.size() == 0) {
             this.errors.add("No test ran.");
         }
         // A test that passes deletes its directory.
-        EVIDENCE.matcher(log)
+        LOG_DIR.matcher(log)
                 .results()
                 .map(directory -> directory.group(1))
                 .filter(directory -> Files.isDirectory(Path.of(directory)))
-                .forEach(evidence::add);
+                .forEach(logDirs::add);
     }
 
     /** Takes {@code CHECKOUT gate|full MAVEN_LOG [ERROR]...}, prints the report, and exits with 1 unless the run succeeded. */
@@ -207,7 +207,7 @@ public final class TestReport {
         List<String> slowest = classes.stream()
                 .sorted(Comparator.comparingDouble(ClassTime::seconds).reversed())
                 .limit(SLOWEST_CLASSES)
-                .map(one -> String.format(Locale.ROOT, "%6.1f s  %s", one.seconds(), simpleName(one.name())))
+                .map(item -> String.format(Locale.ROOT, "%6.1f s  %s", item.seconds(), simpleName(item.name())))
                 .toList();
         List<String> allErrors = new ArrayList<>(errors);
         if (unexpectedSkips > 0) {
@@ -216,7 +216,7 @@ public final class TestReport {
         return section("Slowest classes", slowest)
                 + section("Skipped", skips)
                 + section("Failed", failures)
-                + section("Logs and data of the failed tests' servers", List.copyOf(evidence))
+                + section("Logs and data of the failed tests' servers", List.copyOf(logDirs))
                 + section("Errors", allErrors)
                 + "\n" + passed + " passed, " + failures.size() + " failed, " + skips.size() + " skipped\n";
     }
@@ -247,7 +247,7 @@ public final class TestReport {
                     .filter(Files::isDirectory)
                     .toList()) {
                 try (Stream<Path> files = Files.walk(root)) {
-                    for (Path file : files.filter(one -> one.toString().endsWith(".java"))
+                    for (Path file : files.filter(item -> item.toString().endsWith(".java"))
                             .toList()) {
                         String name = root.relativize(file)
                                 .toString()
@@ -283,7 +283,7 @@ public final class TestReport {
                 && hasTag(className.substring(0, className.lastIndexOf('.') + 1) + superclass, tag, sources);
     }
 
-    private void addReport(Path file, Path shownAs) throws IOException {
+    private void addReport(Path file, Path displayPath) throws IOException {
         Element suite;
         try {
             suite = DocumentBuilderFactory.newInstance()
@@ -291,7 +291,7 @@ public final class TestReport {
                     .parse(file.toFile())
                     .getDocumentElement();
         } catch (ParserConfigurationException | SAXException e) {
-            errors.add(shownAs + " is not a valid report: " + e.getMessage());
+            errors.add(displayPath + " is not a valid report: " + e.getMessage());
             return;
         }
         String className = suite.getAttribute("name");
@@ -308,7 +308,7 @@ public final class TestReport {
             failed.addAll(children(test, "error"));
             List<Element> skipped = children(test, "skipped");
             if (!failed.isEmpty()) {
-                failures.add(name + ": " + failureMessage(failed.get(0)) + "\n  " + shownAs);
+                failures.add(name + ": " + failureMessage(failed.get(0)) + "\n  " + displayPath);
             } else if (!skipped.isEmpty()) {
                 addSkip(name, skipReason(skipped.get(0)));
             } else {
@@ -318,7 +318,7 @@ public final class TestReport {
     }
 
     private void addSkip(String name, String reason) {
-        boolean expected = missing.stream().anyMatch(one -> reason.startsWith("needs " + one.phrase));
+        boolean expected = missing.stream().anyMatch(item -> reason.startsWith("needs " + item.phrase));
         skips.add((expected ? "" : "UNEXPECTED ") + name + ": " + reason);
         unexpectedSkips += expected ? 0 : 1;
     }
@@ -334,10 +334,10 @@ public final class TestReport {
 
     private static String failureMessage(Element failure) {
         String message = failure.getAttribute("message").strip().replaceAll("\\s+", " ");
-        return message.isEmpty() ? failure.getAttribute("type") : shortened(message);
+        return message.isEmpty() ? failure.getAttribute("type") : truncate(message);
     }
 
-    private static String shortened(String message) {
+    private static String truncate(String message) {
         return message.length() > MESSAGE_LENGTH ? message.substring(0, MESSAGE_LENGTH) + "..." : message;
     }
 

@@ -1,11 +1,11 @@
 package org.haarbiter.sim;
 
 import java.util.List;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.rules.Outcome;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.words.EpochStamp;
 
 /**
  * Restores all masters to an earlier prefix of their log, or empties them. Often the primary of that time has been replaced meanwhile,
@@ -14,41 +14,41 @@ import org.haarbiter.words.EpochStamp;
  */
 final class MasterRestoreFaults {
     private final World world;
-    private final Faults faults;
-    private final Chance chance;
+    private final FaultInjector faults;
+    private final SeededRandom random;
 
-    MasterRestoreFaults(World world, Faults faults, Chance chance) {
+    MasterRestoreFaults(World world, FaultInjector faults, SeededRandom random) {
         this.world = world;
         this.faults = faults;
-        this.chance = chance;
+        this.random = random;
     }
 
     void start() {
-        later(2_200, 4_500, this::backUp);
+        schedule(2_200, 4_500, this::backUp);
     }
 
     private void backUp() {
         SimMaster leader = world.leader();
-        SimGroup group = world.groups.get(chance.below(world.groups.size()));
+        SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
         Group before = leader == null ? null : leader.arbiter().state().group(group.name);
         if (leader == null || before == null) {
-            later(200, 600, this::backUp);
+            schedule(200, 600, this::backUp);
             return;
         }
-        SimMaster.Backup backup = chance.percent(25) ? SimMaster.Backup.EMPTY : leader.backUp();
+        SimMaster.Backup backup = random.percent(25) ? SimMaster.Backup.EMPTY : leader.backUp();
         SimServer primary = group.server(before.primary());
-        boolean stale = chance.percent(50);
+        boolean stale = random.percent(50);
         if (stale) {
             isolate(primary);
         }
-        if (chance.percent(stale ? 50 : 70)) {
+        if (random.percent(stale ? 50 : 70)) {
             faults.kill(primary);
         }
-        later(1_000, 3_500, () -> {
+        schedule(1_000, 3_500, () -> {
             world.mastersLost = true;
-            world.masters.stream().filter(SimMaster::up).forEach(master -> master.stop("lost"));
+            world.masters.stream().filter(SimMaster::isUp).forEach(master -> master.stop("lost"));
             // No restore is faster than the end of the leases that the lost masters granted.
-            later(2_500, 3_000, () -> restore(backup, primary, stale));
+            schedule(2_500, 3_000, () -> restore(backup, primary, stale));
         });
     }
 
@@ -65,18 +65,18 @@ final class MasterRestoreFaults {
         world.masters.forEach(master -> cut(server.name, master.name));
     }
 
-    private void cut(String one, String other) {
-        world.network.cut(one, other, true);
-        world.network.cut(other, one, true);
+    private void cut(String first, String second) {
+        world.network.cut(first, second, true);
+        world.network.cut(second, first, true);
     }
 
     private void restore(SimMaster.Backup backup, SimServer oldPrimary, boolean returnsFirst) {
-        if (world.groups.stream().allMatch(group -> detectable(group, backup.state()))) {
+        if (world.groups.stream().allMatch(group -> isDetectable(group, backup.state()))) {
             world.count(backup.state().groups().isEmpty() ? "fault-masters-emptied" : "fault-masters-restored");
-            world.timeline.note("all masters are restored to index " + backup.index());
+            world.eventQueue.log("all masters are restored to index " + backup.index());
             world.restores++;
             world.masters.forEach(master -> master.restore(backup));
-            world.truth.restored(backup.index());
+            world.invariants.onRestored(backup.index());
         }
         if (returnsFirst) {
             oldPrimary.group.servers.stream()
@@ -92,56 +92,60 @@ final class MasterRestoreFaults {
     }
 
     /** True if no agent got a decision that the backup lacks, or at most one agent missed the newest and cannot confirm the backup alone. */
-    private boolean detectable(SimGroup group, ClusterState backup) {
-        Group now = world.committed(group);
-        Group then = backup.group(group.name);
-        if (now == null
-                || !now.policy().equals(then == null ? group.policy : then.policy())
-                || backup.formerGroups().containsKey(group.name)) {
+    private boolean isDetectable(SimGroup group, ClusterState backup) {
+        Group current = world.committed(group);
+        Group backedUp = backup.group(group.name);
+        if (current == null
+                || !current.policy().equals(backedUp == null ? group.policy : backedUp.policy())
+                || backup.tombstones().containsKey(group.name)) {
             return false;
         }
-        EpochStamp newest = now.stamp();
-        if (then != null && then.stamp().equals(newest)) {
+        EpochStamp latest = current.stamp();
+        if (backedUp != null && backedUp.stamp().equals(latest)) {
             return true;
         }
-        List<SimAgent> behind = group.agents.stream()
-                .filter(agent -> !agent.stored().equals(newest))
+        List<SimAgent> lagging = group.agents.stream()
+                .filter(agent -> !agent.storedStamp().equals(latest))
                 .toList();
-        if (behind.size() != 1) {
-            return behind.isEmpty();
+        if (lagging.size() != 1) {
+            return lagging.isEmpty();
         }
-        SimServer server = behind.get(0).server;
-        if (then == null) {
+        SimServer server = lagging.get(0).server;
+        if (backedUp == null) {
             return true;
         }
-        return server.name.equals(then.primary())
-                ? !server.writable && !then.followers().isEmpty()
-                : then.followers().size() > 1;
+        return server.name.equals(backedUp.primary())
+                ? !server.writable && !backedUp.replicas().isEmpty()
+                : backedUp.replicas().size() > 1;
     }
 
     /** Does what the runbook asks of an operator once everything is up: names the newest primary where needed, and repairs the DNS. */
-    static void operate(World world, SimGroup group, boolean patient) {
+    static void runOperator(World world, SimGroup group, boolean waiting) {
         Group committed = world.committed(group);
         if (committed != null && world.dns.epoch(group.name) > committed.epoch()) {
             world.command(
                     new Command.RaiseEpoch(group.name, world.dns.epoch(group.name), "person", "after the restore"));
         }
-        if (!patient && world.why(group).contains("LOG_OUTDATED holds")) {
-            String primary = world.truth.newestPrimary(group);
-            Outcome outcome =
+        if (!waiting && world.explain(group).contains("LOG_OUTDATED holds")) {
+            String primary = world.invariants.latestPrimary(group);
+            CommandOutcome outcome =
                     world.command(new Command.Promote(group.name, primary, false, "person", "it was the primary"));
             if (outcome != null && outcome.entry() == null) {
                 world.count("a-person-had-to-accept-loss");
-                String any = group.servers.get(world.chance.below(group.servers.size())).name;
+                String randomMember = group.servers.get(world.random.nextInt(group.servers.size())).name;
                 world.command(new Command.Promote(
-                        group.name, world.chance.percent(70) ? primary : any, true, "person", "it is the newest"));
+                        group.name,
+                        world.random.percent(70) ? primary : randomMember,
+                        true,
+                        "person",
+                        "it is the newest"));
             }
         }
     }
 
-    private void later(int fromMillis, int toMillis, Runnable action) {
-        world.timeline.after(chance.millis(fromMillis, toMillis), () -> {
-            if (!world.calm) {
+    private void schedule(int fromMillis, int toMillis, Runnable action) {
+        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
+            if (!world.healed) {
                 action.run();
             }
         });

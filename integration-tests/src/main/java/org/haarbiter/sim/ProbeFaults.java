@@ -2,7 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.List;
 import org.haarbiter.agent.core.Step;
-import org.haarbiter.master.core.acts.Command;
+import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.state.Group;
 
 /**
@@ -27,48 +27,51 @@ final class ProbeFaults {
     private static final List<Kind> KINDS = List.of(Kind.values());
 
     private final World world;
-    private final Faults faults;
-    private final Chance chance;
+    private final FaultInjector faults;
+    private final SeededRandom random;
 
-    ProbeFaults(World world, Faults faults, Chance chance) {
+    ProbeFaults(World world, FaultInjector faults, SeededRandom random) {
         this.world = world;
         this.faults = faults;
-        this.chance = chance;
+        this.random = random;
     }
 
     void start() {
         for (SimGroup group : world.groups) {
-            group.agents.forEach(agent -> agent.onStep = step -> atStep(agent, step));
+            group.agents.forEach(agent -> agent.onStep = step -> injectAtStep(agent, step));
         }
         // Usually before the other faults start, while the group is still healthy.
-        later(1_500, 2_200, this::atRandom);
+        schedule(1_500, 2_200, this::injectAtRandom);
     }
 
-    private void atRandom() {
-        SimGroup group = world.groups.get(chance.below(world.groups.size()));
-        SimServer server = group.servers.get(chance.below(group.servers.size()));
+    private void injectAtRandom() {
+        SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
+        SimServer server = group.servers.get(random.nextInt(group.servers.size()));
         Group committed = world.committed(group);
-        if (committed == null || committed.primary().equals(server.name) || !server.follows() || chance.percent(15)) {
-            inject(server, chance.millis(100, 3_000));
-        } else if (chance.percent(55)) {
+        if (committed == null
+                || committed.primary().equals(server.name)
+                || !server.isReplicating()
+                || random.percent(15)) {
+            inject(server, random.millis(100, 3_000));
+        } else if (random.percent(55)) {
             staleReplicaPosition(server, group.server(committed.primary()));
         } else {
             stalePrimaryPosition(server, group.server(committed.primary()));
         }
-        later(500, 3_000, this::atRandom);
+        schedule(500, 3_000, this::injectAtRandom);
     }
 
-    private void atStep(SimAgent agent, Step step) {
+    private void injectAtStep(SimAgent agent, Step step) {
         boolean critical = step instanceof Step.Seal
                 || step instanceof Step.Promote
                 || step instanceof Step.Fence
                 || step instanceof Step.Drain;
         Fault current = agent.server.probeFault;
-        boolean healthy = current == null || world.timeline.now() >= current.endNanos();
-        if (critical && healthy && !world.calm && chance.percent(step instanceof Step.Promote ? 40 : 15)) {
-            inject(agent.server, chance.millis(100, chance.percent(70) ? 600 : 2_500));
+        boolean healthy = current == null || world.eventQueue.now() >= current.endNanos();
+        if (critical && healthy && !world.healed && random.percent(step instanceof Step.Promote ? 40 : 15)) {
+            inject(agent.server, random.millis(100, random.percent(70) ? 600 : 2_500));
             // The server may then read its state before the step, and respond after it.
-            later(0, 1, agent::probeNow);
+            schedule(0, 1, agent::probeNow);
         }
     }
 
@@ -77,42 +80,43 @@ final class ProbeFaults {
      * only one to acknowledge writes, and the primary dies. A failover that trusts the old position loses those writes.
      */
     private void staleReplicaPosition(SimServer replica, SimServer primary) {
-        world.timeline.note(
+        world.eventQueue.log(
                 "compound: " + replica.name + " acknowledges more than its probes show, and the primary dies");
         replica.loseConnection();
         replica.group.agent(replica.name).probeNow();
-        later(3, 6, () -> inject(replica, chance.millis(800, 2_400)));
+        schedule(3, 6, () -> inject(replica, random.millis(800, 2_400)));
         for (SimServer other : replica.group.servers) {
-            if (other != replica && other != primary && chance.percent(80)) {
-                world.network.slow(primary.name, other.name, chance.millis(200, 900));
+            if (other != replica && other != primary && random.percent(80)) {
+                world.network.setDelay(primary.name, other.name, random.millis(200, 900));
             }
         }
-        later(150, 600, () -> faults.kill(primary));
-        later(900, 1_500, () -> replica.group.servers.forEach(other -> world.network.heal(primary.name, other.name)));
+        schedule(150, 600, () -> faults.kill(primary));
+        schedule(
+                900, 1_500, () -> replica.group.servers.forEach(other -> world.network.heal(primary.name, other.name)));
     }
 
     /** A switchover to a lagging replica starts while the primary's probes show an old position, which that replica has reached. */
     private void stalePrimaryPosition(SimServer replica, SimServer primary) {
-        world.timeline.note("compound: " + primary.name + " commits more than its probes show, and is drained");
-        inject(primary, chance.millis(500, 2_000));
-        later(0, 100, () -> world.network.slow(primary.name, replica.name, chance.millis(50, 400)));
-        later(
+        world.eventQueue.log("compound: " + primary.name + " commits more than its probes show, and is drained");
+        inject(primary, random.millis(500, 2_000));
+        schedule(0, 100, () -> world.network.setDelay(primary.name, replica.name, random.millis(50, 400)));
+        schedule(
                 100,
                 300,
                 () -> world.command(new Command.Promote(primary.group.name, replica.name, false, "operator", "test")));
-        later(900, 1_500, () -> world.network.heal(primary.name, replica.name));
+        schedule(900, 1_500, () -> world.network.heal(primary.name, replica.name));
     }
 
     private void inject(SimServer server, long nanos) {
-        Kind kind = KINDS.get(chance.below(KINDS.size()));
+        Kind kind = KINDS.get(random.nextInt(KINDS.size()));
         world.count("fault-probe-" + kind);
-        world.timeline.note("probes of " + server.name + ": " + kind + " for " + nanos / 1_000_000 + " ms");
-        server.probeFault = new Fault(kind, world.timeline.now() + nanos);
+        world.eventQueue.log("probes of " + server.name + ": " + kind + " for " + nanos / 1_000_000 + " ms");
+        server.probeFault = new Fault(kind, world.eventQueue.now() + nanos);
     }
 
-    private void later(int fromMillis, int toMillis, Runnable action) {
-        world.timeline.after(chance.millis(fromMillis, toMillis), () -> {
-            if (!world.calm) {
+    private void schedule(int fromMillis, int toMillis, Runnable action) {
+        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
+            if (!world.healed) {
                 action.run();
             }
         });

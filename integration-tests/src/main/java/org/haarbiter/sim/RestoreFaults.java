@@ -4,13 +4,13 @@ import java.util.List;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.Sighting;
 
 /**
  * Takes members back in time: restores servers from older snapshots, starts clones, and empties agents' state directories. A snapshot is
@@ -24,46 +24,46 @@ final class RestoreFaults {
     private static final long FRESH_LEASE_NANOS = 650_000_000;
 
     private final World world;
-    private final Faults faults;
-    private final Chance chance;
+    private final FaultInjector faults;
+    private final SeededRandom random;
 
-    RestoreFaults(World world, Faults faults, Chance chance) {
+    RestoreFaults(World world, FaultInjector faults, SeededRandom random) {
         this.world = world;
         this.faults = faults;
-        this.chance = chance;
+        this.random = random;
     }
 
     void start() {
-        later(1_500, 5_000, this::inject);
+        schedule(1_500, 5_000, this::inject);
     }
 
     private void inject() {
-        later(1_500, 5_000, this::inject);
-        SimGroup group = world.groups.get(chance.below(world.groups.size()));
-        Group now = world.committed(group);
-        if (now == null || now.followers().isEmpty()) {
+        schedule(1_500, 5_000, this::inject);
+        SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
+        Group current = world.committed(group);
+        if (current == null || current.replicas().isEmpty()) {
             return;
         }
-        SimServer primary = group.server(now.primary());
-        List<Member> replicas = now.followers();
+        SimServer primary = group.server(current.primary());
+        List<Member> replicas = current.replicas();
         SimServer replica =
-                group.server(replicas.get(chance.below(replicas.size())).name());
-        switch (chance.below(10)) {
-            case 0, 1, 2 -> snapshot(primary, primary, now.epoch());
-            case 3, 4, 5 -> snapshot(replica, primary, now.epoch());
+                group.server(replicas.get(random.nextInt(replicas.size())).name());
+        switch (random.nextInt(10)) {
+            case 0, 1, 2 -> snapshot(primary, primary, current.epoch());
+            case 3, 4, 5 -> snapshot(replica, primary, current.epoch());
             case 6 -> dropRelayLog(replica, primary);
-            case 7 -> loseState(chance.percent(70) ? primary : replica, primary);
-            default -> startClone(chance.percent(50) ? primary : replica);
+            case 7 -> loseState(random.percent(70) ? primary : replica, primary);
+            default -> startClone(random.percent(50) ? primary : replica);
         }
     }
 
     private void snapshot(SimServer server, SimServer primary, long epoch) {
         int logLength = server.logLength();
         String instance = server.instance();
-        if (server != primary && chance.percent(70)) {
+        if (server != primary && random.percent(70)) {
             replicateOnlyTo(server, primary);
         }
-        later(100, 900, () -> {
+        schedule(100, 900, () -> {
             if (server.instance().equals(instance) && server.canRestore(logLength)) {
                 restore(server, primary, epoch, logLength);
             }
@@ -79,68 +79,71 @@ final class RestoreFaults {
     }
 
     private void restore(SimServer server, SimServer primary, long epoch, int logLength) {
-        Group now = world.truth.newest().group(server.group.name);
-        if (now == null
-                || now.epoch() != epoch
-                || !(now.phase() instanceof Phase.Steady)
+        Group current = world.invariants.latestState().group(server.group.name);
+        if (current == null
+                || current.epoch() != epoch
+                || !(current.phase() instanceof Phase.Steady)
                 || !primary.writable
-                || (server != primary && !server.follows())) {
+                || (server != primary && !server.isReplicating())) {
             return;
         }
-        boolean provedByReplicas = server == primary && now.losslessByAcknowledgements();
+        boolean provedByReplicas = server == primary && current.isLosslessByAcks();
         // A write of a lossless group that waited for no replica may exist on one server alone, and no rule could save
         // it.
-        if (now.losslessByAcknowledgements()
-                && (!now.commitsWait() || primary.meddled || primary.required < now.acknowledgers())) {
+        if (current.isLosslessByAcks()
+                && (!current.commitsWait()
+                        || primary.semiSyncTampered
+                        || primary.requiredAcks < current.requiredAcks())) {
             return;
         }
         world.count("fault-restored-" + (server == primary ? "primary-" : "replica-") + server.group.kind);
-        world.timeline.note(server.name + " is restored from an older snapshot");
+        world.eventQueue.log(server.name + " is restored from an older snapshot");
         List<Long> erased = server.erasedBy(logLength);
-        boolean outage = chance.percent(60);
-        boolean primaryFails = server == primary || outage || chance.percent(60);
-        world.truth.restored(
+        boolean outage = random.percent(60);
+        boolean primaryFails = server == primary || outage || random.percent(60);
+        world.invariants.onRestored(
                 server,
                 erased,
                 erased.stream()
-                        .filter(t -> !reportedEverywhere(primary, server, t))
+                        .filter(t -> !reportedToAllMasters(primary, server, t))
                         .toList(),
                 primaryFails);
-        boolean restartAll = chance.percent(50);
+        boolean restartAll = random.percent(50);
         for (SimMaster master : world.masters) {
             // A master that last heard of the server before the snapshot cannot detect the restore: see
             // docs/guarantees.md.
-            if (restartAll || !(provedByReplicas || heardOf(master, server, server, erased.get(0)))) {
-                faults.killMaster(master, chance.millis(50, 400));
+            if (restartAll || !(provedByReplicas || hasReported(master, server, server, erased.get(0)))) {
+                faults.killMaster(master, random.millis(50, 400));
             }
         }
-        for (SimServer next : server.group.servers) {
-            if (next == server || outage || (next == primary && primaryFails)) {
-                faults.killAgent(next.group.agent(next.name), true);
-                faults.kill(next);
+        for (SimServer member : server.group.servers) {
+            if (member == server || outage || (member == primary && primaryFails)) {
+                faults.killAgent(member.group.agent(member.name), true);
+                faults.kill(member);
             }
         }
-        boolean withAgentState = chance.percent(70);
+        boolean withAgentState = random.percent(70);
         server.restore(logLength, withAgentState);
         SimAgent agent = server.group.agent(server.name);
-        later(10, 300, () -> {
+        schedule(10, 300, () -> {
             world.bootIfDown(server);
             faults.startAgent(agent);
         });
     }
 
     /** True if every running master has heard that the primary has this transaction of the holder, and a restarted one will. */
-    private boolean reportedEverywhere(SimServer primary, SimServer holder, long transaction) {
-        Sighting seen = primary.group.agent(primary.name).sighting();
-        return seen != null
-                && holder.includes(primary.group.kind.parse(seen.received()), transaction)
+    private boolean reportedToAllMasters(SimServer primary, SimServer owner, long transaction) {
+        MemberReport report = primary.group.agent(primary.name).report();
+        return report != null
+                && owner.includes(primary.group.kind.parse(report.received()), transaction)
                 && world.masters.stream()
-                        .allMatch(master -> !master.up() || heardOf(master, primary, holder, transaction));
+                        .allMatch(master -> !master.isUp() || hasReported(master, primary, owner, transaction));
     }
 
-    private static boolean heardOf(SimMaster master, SimServer member, SimServer holder, long transaction) {
-        Heard heard = master.up() ? master.arbiter().heardOf(member.group.name).get(member.name) : null;
-        return heard != null && holder.includes(heard.received(), transaction);
+    private static boolean hasReported(SimMaster master, SimServer member, SimServer owner, long transaction) {
+        ReceivedReport lastReport =
+                master.isUp() ? master.arbiter().reportsOf(member.group.name).get(member.name) : null;
+        return lastReport != null && owner.includes(lastReport.received(), transaction);
     }
 
     /** Lets one replica alone acknowledge a few writes, too late for a heartbeat, and restarts it with {@code relay_log_recovery} before it has applied them. */
@@ -150,33 +153,33 @@ final class RestoreFaults {
         }
         world.count("fault-relay-log-of-sole-holder");
         replicateOnlyTo(replica, primary);
-        replica.applyLagNanos = chance.millis(200, 400);
-        later(20, 60, () -> {
+        replica.applyLagNanos = random.millis(200, 400);
+        schedule(20, 60, () -> {
             faults.kill(primary);
             faults.kill(replica);
-            replica.restartDrops = true;
-            later(10, 100, () -> world.bootIfDown(replica));
+            replica.relayLogRecovery = true;
+            schedule(10, 100, () -> world.bootIfDown(replica));
         });
     }
 
     private void loseState(SimServer server, SimServer primary) {
         SimAgent agent = server.group.agent(server.name);
-        if (!agent.up() || agent.frozen() || (server.writable && agent.leaseNanos() < FRESH_LEASE_NANOS)) {
+        if (!agent.isUp() || agent.isFrozen() || (server.writable && agent.leaseNanos() < FRESH_LEASE_NANOS)) {
             return;
         }
         world.count(server.writable ? "fault-state-lost-writable" : "fault-state-lost");
-        world.timeline.note("the agent of " + server.name + " loses its state directory");
+        world.eventQueue.log("the agent of " + server.name + " loses its state directory");
         if (server.writable) {
-            if (agent.leave()) {
-                faults.fenceFromOutside(server, "its agent, before it stops,");
+            if (agent.stopGracefully()) {
+                faults.fenceExternally(server, "its agent, before it stops,");
             }
         } else {
             faults.killAgent(agent, true);
         }
         agent.loseState();
         faults.startAgent(agent);
-        if (chance.percent(70)) {
-            faults.isolate(primary.name, chance.percent(50));
+        if (random.percent(70)) {
+            faults.isolate(primary.name, random.percent(50));
         }
     }
 
@@ -185,43 +188,46 @@ final class RestoreFaults {
      * can be fenced and sealed, but cannot replicate.
      */
     private void startClone(SimServer original) {
-        if (!original.answers() || world.groups.size() > 1) {
+        if (!original.isResponsive() || world.groups.size() > 1) {
             return;
         }
         world.count("fault-clone");
-        world.timeline.note("a clone of " + original.name + " starts");
+        world.eventQueue.log("a clone of " + original.name + " starts");
         String host = "clone-of-" + original.name;
-        AgentCore core = original.group.agent(original.name).cloneAt(host, chance.next());
-        SimAgent connection = new SimAgent(original, "", world, chance.split(host));
-        connection.cloneListener = answer -> core.answered(answer, world.timeline.now());
-        connection.begin();
-        if (chance.percent(50)) {
+        AgentCore core = original.group.agent(original.name).cloneAt(host, random.next());
+        SimAgent connection = new SimAgent(original, "", world, random.split(host));
+        connection.cloneListener = response -> core.onResponse(response, world.eventQueue.now());
+        connection.markStarted();
+        if (random.percent(50)) {
             world.masters.forEach(master -> faults.cutOneWay(original.name, master.name, false));
         }
-        runClone(core, connection, host, original.lookAtClone(), 3 + chance.below(25));
+        runClone(core, connection, host, original.probeClone(), 3 + random.nextInt(25));
     }
 
-    private void runClone(AgentCore core, SimAgent connection, String host, Observation copy, int heartbeats) {
-        long now = world.timeline.now();
-        Step step = core.next(now, world.wallMillis());
+    private void runClone(AgentCore core, SimAgent connection, String host, Observation observation, int heartbeats) {
+        long current = world.eventQueue.now();
+        Step step = core.nextStep(current, world.timestampMillis());
         if (step != null) {
-            core.ended(step, step instanceof Step.Fence || step instanceof Step.Seal ? null : "it is a clone", now);
+            core.onStepFinished(
+                    step, step instanceof Step.Fence || step instanceof Step.Seal ? null : "it is a clone", current);
         }
-        core.observed(copy, now);
-        Heartbeat heartbeat = core.heartbeat(now);
+        core.onObservation(observation, current);
+        Heartbeat heartbeat = core.heartbeat(current);
         for (SimMaster master : world.masters) {
-            int life = master.life();
-            world.network.connected(
-                    host, master.name, () -> master.arrive(life, () -> master.heardClone(connection, heartbeat)));
+            int incarnation = master.incarnation();
+            world.network.send(
+                    host,
+                    master.name,
+                    () -> master.deliver(incarnation, () -> master.onCloneHeartbeat(connection, heartbeat)));
         }
         if (heartbeats > 1) {
-            later(90, 110, () -> runClone(core, connection, host, copy, heartbeats - 1));
+            schedule(90, 110, () -> runClone(core, connection, host, observation, heartbeats - 1));
         }
     }
 
-    private void later(int fromMillis, int toMillis, Runnable action) {
-        world.timeline.after(chance.millis(fromMillis, toMillis), () -> {
-            if (!world.calm) {
+    private void schedule(int fromMillis, int toMillis, Runnable action) {
+        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
+            if (!world.healed) {
                 action.run();
             }
         });

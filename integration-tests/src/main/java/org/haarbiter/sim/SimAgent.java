@@ -4,49 +4,49 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.haarbiter.agent.core.AgentCore;
-import org.haarbiter.agent.core.AgentLimits;
-import org.haarbiter.agent.core.Identity;
+import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.core.ServerHealth;
 import org.haarbiter.agent.core.Step;
+import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Traits;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.EpochStamp;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Peer;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** A simulated agent: the real core, driven as the agent's loop drives it, beside a simulated server. */
 final class SimAgent extends SimProcess {
-    static final long HEARTBEAT = 100_000_000;
+    static final long HEARTBEAT_NANOS = 100_000_000;
     /**
      * The observation of a server that the agent has never reached. An agent that started beside a stopped server knows no process that
      * could have ended.
      */
-    private static final Observation NEVER_REACHED = Observation.unseen(ServerState.UNKNOWN, "nobody listens", "");
+    private static final Observation NEVER_REACHED = Observation.ofState(ServerState.UNKNOWN, "nobody listens", "");
 
-    private static final long COMMAND_LIMIT = 2_000_000_000L;
-    private static final long FENCE_ASKED = 100_000_000;
-    private static final long LOOK_AGAIN = 20_000_000;
-    private static final long READ_ONLY_LIMIT = 1_000_000_000;
-    private static final long HUNG = 150_000_000;
-    private static final AgentLimits LIMITS = new AgentLimits(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000);
+    private static final long COMMAND_TIMEOUT = 2_000_000_000L;
+    private static final long FENCE_TIMEOUT = 100_000_000;
+    private static final long RECHECK_INTERVAL = 20_000_000;
+    private static final long READ_ONLY_TIMEOUT = 1_000_000_000;
+    private static final long PROBE_TIMEOUT = 150_000_000;
+    private static final AgentTimeouts TIMEOUTS = new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000);
 
     final SimServer server;
     private final World world;
-    private final Chance chance;
+    private final SeededRandom random;
 
     /** The random source for how slowly the server is fenced. It is separate, so that other histories stay as they are. */
-    private final Chance slowness;
+    private final SeededRandom fenceDelayRandom;
 
-    private final Identity identity;
+    private final MemberIdentity identity;
     private @Nullable AgentCore core;
 
     /** The probe of the running agent; null if the seed has no probe faults. */
@@ -62,125 +62,125 @@ final class SimAgent extends SimProcess {
     private boolean promoted;
 
     /** The epoch on the agent's disk. */
-    private EpochStamp stored = EpochStamp.NONE;
+    private EpochStamp storedStamp = EpochStamp.NONE;
 
-    private long heldUntil = Long.MIN_VALUE;
+    private long leaseExpiry = Long.MIN_VALUE;
 
-    private String wholeInstance = "";
+    private String completeInstance = "";
 
     /** The server process that the adoption marker names; set only once the state directory is lost. */
     private String markedInstance = "";
 
     /** Receives the masters' answers instead of a core, if this object only stands for the connection of a clone's agent. */
     @Nullable
-    Consumer<Answer> cloneListener;
+    Consumer<HeartbeatResponse> cloneListener;
 
     /** True while the stop hook is pending. The service manager restarts the agent only after the hook has run. */
     boolean hookPending;
 
-    private boolean remembering;
-    private long nextBeat;
-    private long wokenAt;
-    private boolean looking;
-    private boolean lookAgain;
+    private boolean storingEpoch;
+    private long nextHeartbeat;
+    private long wakeUpAt;
+    private boolean probing;
+    private boolean probeAgain;
     private long acceptedEpoch;
     private String lastGoal = "";
 
     /** The master that answered last. Early heartbeats go to this master only. */
     private @Nullable SimMaster leader;
 
-    SimAgent(SimServer server, String site, World world, Chance chance) {
-        super("agent-" + server.name, world.timeline, chance);
+    SimAgent(SimServer server, String site, World world, SeededRandom random) {
+        super("agent-" + server.name, world.eventQueue, random);
         this.server = server;
         this.world = world;
-        this.chance = chance;
-        this.slowness = chance.split("slowness");
-        this.identity = new Identity(
-                server.group.name, server.name, site, server.address, new Endpoint(server.address.host(), 7401), true);
+        this.random = random;
+        this.fenceDelayRandom = random.split("slowness");
+        this.identity = new MemberIdentity(
+                server.group.name, server.name, site, server.address, new HostPort(server.address.host(), 7401), true);
     }
 
     @Nullable
     Goal goal() {
-        AgentCore present = core;
-        return present == null ? null : present.goal();
+        AgentCore agentCore = core;
+        return agentCore == null ? null : agentCore.goal();
     }
 
     @Nullable
-    Sighting sighting() {
-        AgentCore present = core;
-        return present == null ? null : present.sighting();
+    MemberReport report() {
+        AgentCore agentCore = core;
+        return agentCore == null ? null : agentCore.report();
     }
 
     /** The stamp on the agent's disk. */
-    EpochStamp stored() {
-        return stored;
+    EpochStamp storedStamp() {
+        return storedStamp;
     }
 
     void start() {
-        begin();
-        looking = false;
-        lookAgain = false;
-        remembering = false;
+        markStarted();
+        probing = false;
+        probeAgain = false;
+        storingEpoch = false;
         leader = null;
         acceptedEpoch = 0;
         promoted = false;
-        probe = world.shape.probeFaults() ? new SimProbe(this, world, chance.split("probe")) : null;
-        server.meetsNewAgent();
-        AgentCore born =
-                new AgentCore(identity, traits(), LIMITS, chance.next(), stored, heldUntil, wholeInstance, clock());
-        heldUntil = Long.MIN_VALUE;
-        core = born;
-        int inLife = life();
-        server.deathWatch = instance -> timeline.after(
-                chance.millis(1, 4),
-                () -> arrive(inLife, () -> {
-                    born.died(instance, "its process is exiting");
-                    proceed(born);
+        probe = world.config.probeFaults() ? new SimProbe(this, world, random.split("probe")) : null;
+        server.onAgentStarted();
+        AgentCore newCore = new AgentCore(
+                identity, capabilities(), TIMEOUTS, random.next(), storedStamp, leaseExpiry, completeInstance, clock());
+        leaseExpiry = Long.MIN_VALUE;
+        core = newCore;
+        int incarnation = incarnation();
+        server.exitListener = instance -> eventQueue.schedule(
+                random.millis(1, 4),
+                () -> deliver(incarnation, () -> {
+                    newCore.onProcessExit(instance, "its process is exiting");
+                    advance(newCore);
                 }));
-        nextBeat = clock();
-        proceed(born);
+        nextHeartbeat = clock();
+        advance(newCore);
     }
 
     /** Empties the state directory of a stopped agent. The marker in the server's data directory stays. */
     void loseState() {
-        markedInstance = stored.epoch() > 0 ? server.instance() : markedInstance;
-        stored = EpochStamp.NONE;
-        heldUntil = Long.MIN_VALUE;
-        wholeInstance = "";
+        markedInstance = storedStamp.epoch() > 0 ? server.instance() : markedInstance;
+        storedStamp = EpochStamp.NONE;
+        leaseExpiry = Long.MIN_VALUE;
+        completeInstance = "";
     }
 
     /** The rest of the running agent's lease, in ns. */
     long leaseNanos() {
-        return core == null ? 0 : core.permissionNanos(clock());
+        return core == null ? 0 : core.leaseRemainingNanos(clock());
     }
 
     /** The core of an agent on a clone of this machine, with a copy of this agent's state. It is never a candidate. */
     AgentCore cloneAt(String host, long session) {
         return new AgentCore(
-                new Identity(
+                new MemberIdentity(
                         identity.group(),
                         identity.member(),
                         identity.site(),
-                        new Endpoint(host, 3306),
-                        new Endpoint(host, 7401),
+                        new HostPort(host, 3306),
+                        new HostPort(host, 7401),
                         false),
-                traits(),
-                LIMITS,
+                capabilities(),
+                TIMEOUTS,
                 session,
-                stored,
+                storedStamp,
                 Long.MIN_VALUE,
-                wholeInstance,
-                timeline.now());
+                completeInstance,
+                eventQueue.now());
     }
 
-    private Traits traits() {
+    private EngineCapabilities capabilities() {
         PositionKind kind = server.group.kind;
-        return new Traits(kind.toString(), kind, kind == PositionKind.MYSQL_GTID);
+        return new EngineCapabilities(kind.toString(), kind, kind == PositionKind.MYSQL_GTID);
     }
 
-    void stop(String how) {
-        world.timeline.note("agent of " + server.name + " ended: " + how);
-        end();
+    void stop(String reason) {
+        world.eventQueue.log("agent of " + server.name + " ended: " + reason);
+        markExited();
         core = null;
     }
 
@@ -189,416 +189,428 @@ final class SimAgent extends SimProcess {
      *
      * @return true if the server has to be fenced first; the caller sees to that
      */
-    boolean leave() {
-        AgentCore present = Objects.requireNonNull(core, "only a running agent stops");
-        Step.Fence fence = present.fenceBeforeStop(clock());
-        heldUntil = present.heldUntilNanos();
-        stop("in good order" + (fence == null ? "" : ", after a fence: " + fence.why()));
+    boolean stopGracefully() {
+        AgentCore agentCore = Objects.requireNonNull(core, "only a running agent stops");
+        Step.Fence fence = agentCore.fenceBeforeStop(clock());
+        leaseExpiry = agentCore.leaseEndNanos();
+        stop("in good order" + (fence == null ? "" : ", after a fence: " + fence.reason()));
         return fence != null;
     }
 
-    void answered(SimMaster master, Answer answer) {
+    void onResponse(SimMaster master, HeartbeatResponse response) {
         leader = master;
         if (cloneListener != null) {
-            cloneListener.accept(answer);
+            cloneListener.accept(response);
         }
-        AgentCore present = core;
-        if (present == null) {
+        AgentCore agentCore = core;
+        if (agentCore == null) {
             return;
         }
-        present.answered(answer, clock());
-        Goal goal = present.goal();
+        agentCore.onResponse(response, clock());
+        Goal goal = agentCore.goal();
         if (goal != null) {
             if (goal.epoch() < acceptedEpoch) {
-                throw world.truth.violated(
+                throw world.invariants.violation(
                         "2 epochs only grow",
                         server.name + "'s agent went from epoch " + acceptedEpoch + " to " + goal.epoch());
             }
             acceptedEpoch = goal.epoch();
-            world.truth.accepted(server, goal);
-            String now = goal.role() + " epoch " + goal.epoch()
+            world.invariants.onGoalAccepted(server, goal);
+            String description = goal.role() + " epoch " + goal.epoch()
                     + (goal.source() == null ? "" : " of " + goal.source().host())
-                    + (goal.acknowledgers() == 0 ? "" : " acks " + goal.acknowledgers());
-            if (!now.equals(lastGoal)) {
-                lastGoal = now;
-                world.timeline.note("goal of " + server.name + ": " + now);
+                    + (goal.requiredAcks() == 0 ? "" : " acks " + goal.requiredAcks());
+            if (!description.equals(lastGoal)) {
+                lastGoal = description;
+                world.eventQueue.log("goal of " + server.name + ": " + description);
             }
         }
-        proceed(present);
+        advance(agentCore);
     }
 
-    private void proceed(AgentCore present) {
-        Step step = present.next(clock(), world.wallMillis());
+    private void advance(AgentCore agentCore) {
+        Step step = agentCore.nextStep(clock(), world.timestampMillis());
         while (step != null) {
-            carryOut(present, step);
-            step = present.next(clock(), world.wallMillis());
+            execute(agentCore, step);
+            step = agentCore.nextStep(clock(), world.timestampMillis());
         }
         long now = clock();
-        boolean due = now >= nextBeat;
-        if (present.looked() && (due || present.tellsMore())) {
-            beat(present, now, due);
+        boolean due = now >= nextHeartbeat;
+        if (agentCore.hasProbed() && (due || agentCore.hasUnreportedChange())) {
+            sendHeartbeat(agentCore, now, due);
         }
         if (due) {
-            askPeers(present, now);
-            nextBeat = now + HEARTBEAT;
-            if (present.lookDue()) {
-                look(present);
+            requestPeerLeases(agentCore, now);
+            nextHeartbeat = now + HEARTBEAT_NANOS;
+            if (agentCore.isProbeDue()) {
+                startProbe(agentCore);
             }
-            wakeAt(present, nextBeat);
+            wakeAt(agentCore, nextHeartbeat);
         }
-        if (present.awaited() && !looking) {
-            look(present);
+        if (agentCore.isPositionAwaited() && !probing) {
+            startProbe(agentCore);
         }
-        long deadline = present.deadlineNanos(now);
-        if (deadline > now && deadline < nextBeat && deadline != wokenAt) {
-            wokenAt = deadline;
-            wakeAt(present, deadline);
+        long deadline = agentCore.deadlineNanos(now);
+        if (deadline > now && deadline < nextHeartbeat && deadline != wakeUpAt) {
+            wakeUpAt = deadline;
+            wakeAt(agentCore, deadline);
         }
-        if (toldWritableEpoch() != 0) {
-            world.truth.toldWritable(server);
+        if (advertisedEpoch() != 0) {
+            world.invariants.checkAdvertisedWriter(server);
         }
     }
 
     /** The epoch under which load balancers would be told now that this server takes writes; 0 where they wouldn't. */
-    long toldWritableEpoch() {
-        AgentCore present = core;
-        if (present == null) {
+    long advertisedEpoch() {
+        AgentCore agentCore = core;
+        if (agentCore == null) {
             return 0;
         }
-        ServerHealth health = present.health();
-        boolean told = health != null && !health.standsBy() && present.permitted(health.openEpoch(), clock());
-        return health != null && told ? health.openEpoch() : 0;
+        ServerHealth health = agentCore.health();
+        boolean advertised = health != null && !health.standby() && agentCore.hasLease(health.writableEpoch(), clock());
+        return health != null && advertised ? health.writableEpoch() : 0;
     }
 
-    private void wakeAt(AgentCore present, long local) {
+    private void wakeAt(AgentCore agentCore, long localNanos) {
         // A little late rather than early: the clock's rounding must not make it miss the moment.
-        after(local - clock() + 1_000, () -> proceed(present));
+        schedule(localNanos - clock() + 1_000, () -> advance(agentCore));
     }
 
-    private void beat(AgentCore present, long now, boolean due) {
-        Heartbeat heartbeat = present.heartbeat(now);
+    private void sendHeartbeat(AgentCore agentCore, long now, boolean due) {
+        Heartbeat heartbeat = agentCore.heartbeat(now);
         if (promoted && probe != null) {
-            world.truth.reportedAfterPromotion(server, heartbeat.sighting());
+            world.invariants.checkReportAfterPromotion(server, heartbeat.report());
         }
-        remember(present, heartbeat.sighting().peering().stamp());
-        String whole = present.wholeHistory();
-        if (!whole.isEmpty()) {
-            after(chance.millis(0, 8), () -> wholeInstance = whole);
+        storeEpoch(agentCore, heartbeat.report().peerLeaseStatus().stamp());
+        String instance = agentCore.completenessMarker();
+        if (!instance.isEmpty()) {
+            schedule(random.millis(0, 8), () -> completeInstance = instance);
         }
-        SimMaster answering = leader;
-        boolean toLeader = !due && answering != null && answering.up();
-        world.heartbeat(this, toLeader ? List.of(answering) : world.masters, heartbeat);
+        SimMaster lastLeader = leader;
+        boolean toLeader = !due && lastLeader != null && lastLeader.isUp();
+        world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeat);
     }
 
     /** Writes an epoch to the agent's disk. That takes a while, and nothing is written if the agent ends meanwhile. */
-    private void remember(AgentCore present, EpochStamp stamp) {
-        if (!stamp.isAfter(stored) || remembering) {
+    private void storeEpoch(AgentCore agentCore, EpochStamp stamp) {
+        if (!stamp.isAfter(storedStamp) || storingEpoch) {
             return;
         }
-        if (stamp.epoch() == stored.epoch()) {
+        if (stamp.epoch() == storedStamp.epoch()) {
             // No rule waits for a revision to be stored, so its delay is not simulated.
-            stored = stamp;
+            storedStamp = stamp;
             return;
         }
-        remembering = true;
-        after(chance.percent(90) ? chance.millis(0, 8) : chance.millis(20, 300), () -> {
-            remembering = false;
-            stored = stamp;
-            present.remembered(stamp.epoch());
-            proceed(present);
+        storingEpoch = true;
+        schedule(random.percent(90) ? random.millis(0, 8) : random.millis(20, 300), () -> {
+            storingEpoch = false;
+            storedStamp = stamp;
+            agentCore.onEpochPersisted(stamp.epoch());
+            advance(agentCore);
         });
     }
 
-    private void askPeers(AgentCore present, long now) {
-        Goal goal = present.goal();
-        PeerRequest request = present.peerRequest(now);
+    private void requestPeerLeases(AgentCore agentCore, long now) {
+        Goal goal = agentCore.goal();
+        PeerLeaseRequest request = agentCore.peerRequest(now);
         if (goal == null || request == null) {
             return;
         }
         world.count("peers-asked");
         for (Peer peer : goal.peers().peers()) {
-            world.request(this, server.group.agent(peer.member()), request);
+            world.sendPeerRequest(this, server.group.agent(peer.member()), request);
         }
     }
 
-    PeerAnswer asked(PeerRequest request) {
-        AgentCore present = Objects.requireNonNull(core, "it arrives at a running agent only");
-        PeerAnswer answer = present.asked(request, host -> true, clock());
-        world.count(answer.granted() ? "peer-granted" : "peer-refused");
-        proceed(present);
-        return answer;
+    PeerLeaseResponse onPeerRequest(PeerLeaseRequest request) {
+        AgentCore agentCore = Objects.requireNonNull(core, "it arrives at a running agent only");
+        PeerLeaseResponse response = agentCore.onPeerRequest(request, host -> true, clock());
+        world.count(response.granted() ? "peer-granted" : "peer-refused");
+        advance(agentCore);
+        return response;
     }
 
-    void peerAnswered(PeerAnswer answer) {
-        AgentCore present = Objects.requireNonNull(core, "it arrives at a running agent only");
-        present.peerAnswered(answer);
-        proceed(present);
+    void onPeerResponse(PeerLeaseResponse response) {
+        AgentCore agentCore = Objects.requireNonNull(core, "it arrives at a running agent only");
+        agentCore.onPeerResponse(response);
+        advance(agentCore);
     }
 
     /** Starts a probe now, if the agent is running. */
     void probeNow() {
-        AgentCore present = core;
-        if (present != null && !frozen()) {
-            look(present);
+        AgentCore agentCore = core;
+        if (agentCore != null && !isFrozen()) {
+            startProbe(agentCore);
         }
     }
 
-    private void look(AgentCore present) {
-        if (looking) {
-            lookAgain = true;
+    private void startProbe(AgentCore agentCore) {
+        if (probing) {
+            probeAgain = true;
             return;
         }
-        looking = true;
-        long began = clock();
+        probing = true;
+        long startNanos = clock();
         if (probe != null) {
-            probe.observe(seen -> looked(present, seen, began));
+            probe.observe(observation -> onProbeResult(agentCore, observation, startNanos));
             return;
         }
-        after(chance.millis(0, 2), () -> {
-            if (server.answers()) {
-                Observation seen = server.look();
-                after(
-                        chance.percent(10) ? chance.millis(5, 120) : chance.millis(0, 3),
-                        () -> looked(present, seen, began));
-            } else if (server.frozen()) {
-                after(HUNG, () -> looked(present, server.answers() ? server.look() : server.lookFromOutside(), began));
+        schedule(random.millis(0, 2), () -> {
+            if (server.isResponsive()) {
+                Observation observation = server.probe();
+                schedule(
+                        random.percent(10) ? random.millis(5, 120) : random.millis(0, 3),
+                        () -> onProbeResult(agentCore, observation, startNanos));
+            } else if (server.isFrozen()) {
+                schedule(
+                        PROBE_TIMEOUT,
+                        () -> onProbeResult(
+                                agentCore, server.isResponsive() ? server.probe() : server.probeProcess(), startNanos));
             } else {
-                looked(present, server.up() || reached(present) ? server.lookFromOutside() : NEVER_REACHED, began);
+                onProbeResult(
+                        agentCore,
+                        server.isUp() || hasReachedServer(agentCore) ? server.probeProcess() : NEVER_REACHED,
+                        startNanos);
             }
         });
     }
 
-    private static boolean reached(AgentCore present) {
-        return present.looked() && present.unreachedBecause() == null;
+    private static boolean hasReachedServer(AgentCore agentCore) {
+        return agentCore.hasProbed() && agentCore.unreachableReason() == null;
     }
 
-    private void looked(AgentCore present, Observation seen, long began) {
-        present.observed(seen, began);
-        present.adoptedEarlier(markedInstance);
-        looking = false;
-        if (lookAgain) {
-            lookAgain = false;
-            look(present);
+    private void onProbeResult(AgentCore agentCore, Observation observation, long startNanos) {
+        agentCore.onObservation(observation, startNanos);
+        agentCore.markPreviouslyAdopted(markedInstance);
+        probing = false;
+        if (probeAgain) {
+            probeAgain = false;
+            startProbe(agentCore);
         }
-        proceed(present);
+        advance(agentCore);
     }
 
     // ---- steps
 
     /** One command under way: ends once, whatever comes first. */
-    private final class Running {
+    private final class RunningStep {
         final AgentCore core;
         final Step step;
-        final int agentLife = life();
-        final int serverLife = server.life();
-        final long began = clock();
+        final int agentIncarnation = incarnation();
+        final int serverIncarnation = server.incarnation();
+        final long startNanos = clock();
         final long deadline;
-        boolean over;
+        boolean finished;
 
-        Running(AgentCore core, Step step, long limit) {
+        RunningStep(AgentCore core, Step step, long timeout) {
             this.core = core;
             this.step = step;
-            this.deadline = clock() + limit;
+            this.deadline = clock() + timeout;
         }
 
-        boolean alive() {
-            return !over && up() && (step instanceof Step.Fence || clock() < deadline);
+        boolean isActive() {
+            return !finished && isUp() && (step instanceof Step.Fence || clock() < deadline);
         }
 
-        void end(@Nullable String problem) {
-            if (over) {
+        void finish(@Nullable String problem) {
+            if (finished) {
                 return;
             }
-            over = true;
+            finished = true;
             // Some engines look by themselves, others leave it to the next look.
             boolean mayProbe = step instanceof Step.Seal || (probe != null && step instanceof Step.Drain);
-            boolean looks = mayProbe && problem == null && server.answers() && chance.percent(70);
-            Observation after = !looks ? null : probe == null ? server.look() : probe.observeInCommand();
-            timeline.after(
-                    chance.millis(0, 1),
-                    () -> arrive(agentLife, () -> {
-                        world.timeline.note("step of " + server.name + " ended: "
+            boolean probes = mayProbe && problem == null && server.isResponsive() && random.percent(70);
+            Observation observation = !probes ? null : probe == null ? server.probe() : probe.observeInCommand();
+            eventQueue.schedule(
+                    random.millis(0, 1),
+                    () -> deliver(agentIncarnation, () -> {
+                        world.eventQueue.log("step of " + server.name + " ended: "
                                 + step.getClass().getSimpleName() + " epoch " + step.epoch()
                                 + (problem == null ? "" : ": " + problem));
                         promoted |= step instanceof Step.Promote && problem == null && step.equals(lastRoleChange);
-                        if (after == null) {
-                            core.ended(step, problem, clock());
-                            look(core);
+                        if (observation == null) {
+                            core.onStepFinished(step, problem, clock());
+                            startProbe(core);
                         } else {
-                            core.ended(step, after, began, clock());
+                            core.onStepFinished(step, observation, startNanos, clock());
                         }
-                        proceed(core);
+                        advance(core);
                     }));
         }
 
         /** Delivers a statement to the server, unless the command was given up. */
-        void statement(Runnable what) {
-            if (!server.up() || server.life() != serverLife) {
-                end("the server is gone");
+        void sendStatement(Runnable action) {
+            if (!server.isUp() || server.incarnation() != serverIncarnation) {
+                finish("the server is gone");
                 return;
             }
             if (server.starting) {
-                end("the server is starting");
+                finish("the server is starting");
                 return;
             }
-            server.arrive(serverLife, () -> {
-                if (alive()) {
-                    what.run();
+            server.deliver(serverIncarnation, () -> {
+                if (isActive()) {
+                    action.run();
                 }
             });
         }
     }
 
-    private void carryOut(AgentCore present, Step step) {
+    private void execute(AgentCore agentCore, Step step) {
         boolean fence = step instanceof Step.Fence;
-        world.timeline.note("step of " + server.name + ": " + step.getClass().getSimpleName() + " epoch " + step.epoch()
-                + (step instanceof Step.Fence f ? " (" + f.why() + ")" : ""));
-        if (step instanceof Step.RequireAcknowledgers require) {
-            server.lowestRequired = Math.min(server.lowestRequired, require.acknowledgers());
-        } else if (!(step instanceof Step.Settle || step instanceof Step.DisconnectClients)) {
+        world.eventQueue.log("step of " + server.name + ": " + step.getClass().getSimpleName() + " epoch "
+                + step.epoch() + (step instanceof Step.Fence f ? " (" + f.reason() + ")" : ""));
+        if (step instanceof Step.SetRequiredAcks require) {
+            server.minRequiredAcks = Math.min(server.minRequiredAcks, require.requiredAcks());
+        } else if (!(step instanceof Step.FinishPromotion || step instanceof Step.DisconnectClients)) {
             lastRoleChange = step;
             promoted = false;
         }
         onStep.accept(step);
-        Running running = new Running(present, step, fence ? FENCE_ASKED : COMMAND_LIMIT);
-        after(chance.millis(0, fence ? 10 : 15), () -> command(running));
-        watch(running, fence);
+        RunningStep running = new RunningStep(agentCore, step, fence ? FENCE_TIMEOUT : COMMAND_TIMEOUT);
+        schedule(random.millis(0, fence ? 10 : 15), () -> runStep(running));
+        scheduleTimeout(running, fence);
     }
 
-    private void watch(Running running, boolean fence) {
-        after(fence ? FENCE_ASKED : COMMAND_LIMIT, () -> timeUp(running, fence));
+    private void scheduleTimeout(RunningStep running, boolean fence) {
+        schedule(fence ? FENCE_TIMEOUT : COMMAND_TIMEOUT, () -> onTimeout(running, fence));
         if (!fence && !(running.step instanceof Step.Rebuild)) {
-            watchLife(running);
+            monitorServer(running);
         }
     }
 
-    private void timeUp(Running running, boolean fence) {
-        if (running.over) {
+    private void onTimeout(RunningStep running, boolean fence) {
+        if (running.finished) {
             return;
         }
-        long patience = fence ? running.core.patienceNanos(clock()) : 0;
-        if (server.up() && server.life() != running.serverLife && !(running.step instanceof Step.Rebuild)) {
-            running.end("the server was restarted meanwhile");
-        } else if (server.up() && patience > 0) {
+        long gracePeriod = fence ? running.core.graceNanos(clock()) : 0;
+        if (server.isUp()
+                && server.incarnation() != running.serverIncarnation
+                && !(running.step instanceof Step.Rebuild)) {
+            running.finish("the server was restarted meanwhile");
+        } else if (server.isUp() && gracePeriod > 0) {
             world.count("slow-to-close");
             // A little late rather than early: the rounding of the clocks must not make time stand still.
-            after(Math.min(LOOK_AGAIN, patience) + 1_000, () -> timeUp(running, true));
+            schedule(Math.min(RECHECK_INTERVAL, gracePeriod) + 1_000, () -> onTimeout(running, true));
         } else if (fence) {
             server.crash("killed by its agent's fence");
             world.supervise(server);
-            running.end(null);
+            running.finish(null);
         } else {
-            running.end(server.up() ? "no answer in time" : "the server is gone");
+            running.finish(server.isUp() ? "no answer in time" : "the server is gone");
         }
     }
 
-    private void watchLife(Running running) {
-        after(50_000_000, () -> {
-            if (running.over) {
+    private void monitorServer(RunningStep running) {
+        schedule(50_000_000, () -> {
+            if (running.finished) {
                 return;
             }
-            if (!server.up() || server.life() != running.serverLife) {
-                running.end("the server is gone");
+            if (!server.isUp() || server.incarnation() != running.serverIncarnation) {
+                running.finish("the server is gone");
             } else {
-                watchLife(running);
+                monitorServer(running);
             }
         });
     }
 
-    private void command(Running running) {
+    private void runStep(RunningStep running) {
         Step step = running.step;
-        long limit = timeline.now() + COMMAND_LIMIT - 100_000_000;
+        long deadline = eventQueue.now() + COMMAND_TIMEOUT - 100_000_000;
         if (step instanceof Step.Fence) {
-            if (!server.up()) {
-                running.end(null);
+            if (!server.isUp()) {
+                running.finish(null);
             } else {
-                Runnable order = () -> running.statement(() -> server.fence(running::end));
-                if (slowness.percent(8)) {
-                    server.after(slowness.millis(50, 4_500), order);
+                Runnable action = () -> running.sendStatement(() -> server.fence(running::finish));
+                if (fenceDelayRandom.percent(8)) {
+                    server.schedule(fenceDelayRandom.millis(50, 4_500), action);
                 } else {
-                    order.run();
+                    action.run();
                 }
             }
         } else if (step instanceof Step.Kill) {
-            if (server.up()) {
+            if (server.isUp()) {
                 world.count("drill-killed");
                 server.crash("killed by its agent for a drill");
                 world.supervise(server);
             }
-            running.end(null);
+            running.finish(null);
         } else if (step instanceof Step.Drain) {
-            running.statement(() -> server.drain(running::alive, limit, running::end));
+            running.sendStatement(() -> server.drain(running::isActive, deadline, running::finish));
         } else if (step instanceof Step.Seal) {
-            running.statement(() -> readOnly(running, () -> server.seal(running::end)));
+            running.sendStatement(() -> makeReadOnly(running, () -> server.seal(running::finish)));
         } else if (step instanceof Step.Promote promote) {
-            running.statement(() -> server.awaitApplied(
-                    promote.promotion().upTo(), limit, running::alive, problem -> applied(running, promote, problem)));
-        } else if (step instanceof Step.Settle) {
-            running.statement(() -> server.settle(running::end));
+            running.sendStatement(() -> server.awaitApplied(
+                    promote.request().targetPosition(),
+                    deadline,
+                    running::isActive,
+                    problem -> onApplied(running, promote, problem)));
+        } else if (step instanceof Step.FinishPromotion) {
+            running.sendStatement(() -> server.finishPromotion(running::finish));
         } else if (step instanceof Step.DisconnectClients) {
             // Simulated clients keep no connections.
-            running.statement(() -> running.end(null));
+            running.sendStatement(() -> running.finish(null));
         } else if (step instanceof Step.Follow follow) {
-            running.statement(() -> readOnly(
+            running.sendStatement(() -> makeReadOnly(
                     running,
                     () -> server.follow(
-                            follow.following().source(), follow.following().acknowledges(), running::end)));
+                            follow.request().source(), follow.request().sendsAcks(), running::finish)));
         } else if (step instanceof Step.Rebuild rebuild) {
-            running.statement(() -> rebuild(running, rebuild));
-        } else if (step instanceof Step.RequireAcknowledgers require) {
-            running.statement(() -> server.require(require.before(), require.acknowledgers(), running::end));
+            running.sendStatement(() -> rebuild(running, rebuild));
+        } else if (step instanceof Step.SetRequiredAcks require) {
+            running.sendStatement(
+                    () -> server.setRequiredAcks(require.previousAcks(), require.requiredAcks(), running::finish));
         }
     }
 
-    private void rebuild(Running running, Step.Rebuild step) {
-        SimServer donor = server.group.at(step.donor());
-        server.rebuildBegins();
+    private void rebuild(RunningStep running, Step.Rebuild step) {
+        SimServer donor = server.group.serverAt(step.donor());
+        server.startRebuild();
         world.count("rebuild-began");
-        after(chance.millis(50, 600), () -> {
-            if (running.over) {
+        schedule(random.millis(50, 600), () -> {
+            if (running.finished) {
                 return;
             }
-            if (donor == null || !donor.answers() || !server.up()) {
-                running.end("the copy broke off");
+            if (donor == null || !donor.isResponsive() || !server.isUp()) {
+                running.finish("the copy broke off");
                 return;
             }
             world.count("rebuild-done");
             server.provision(donor);
-            running.end(null);
+            running.finish(null);
         });
     }
 
     /** Makes the server read-only. Waiting commits prevent that: then the agent kills the server after a second. */
-    private void readOnly(Running running, Runnable then) {
-        if (!server.stranded()) {
-            then.run();
+    private void makeReadOnly(RunningStep running, Runnable next) {
+        if (!server.hasPendingCommits()) {
+            next.run();
         } else {
-            after(READ_ONLY_LIMIT, () -> {
-                if (running.over) {
+            schedule(READ_ONLY_TIMEOUT, () -> {
+                if (running.finished) {
                     return;
                 }
-                if (server.stranded()) {
+                if (server.hasPendingCommits()) {
                     server.crash("killed by its agent: commits that nobody acknowledges keep it from being read-only");
                     world.supervise(server);
                 }
-                running.end("it wasn't read-only in time");
+                running.finish("it wasn't read-only in time");
             });
         }
     }
 
-    private void applied(Running running, Step.Promote promote, @Nullable String problem) {
+    private void onApplied(RunningStep running, Step.Promote promote, @Nullable String problem) {
         if (problem != null) {
-            running.end(problem);
+            running.finish(problem);
             return;
         }
-        after(chance.millis(0, 2), () -> {
-            if (!running.core.permitted(promote.epoch(), clock())) {
-                running.end("the permission ran out before writes could open");
+        schedule(random.millis(0, 2), () -> {
+            if (!running.core.hasLease(promote.epoch(), clock())) {
+                running.finish("the permission ran out before writes could open");
                 return;
             }
-            running.statement(() -> {
-                server.open(promote.epoch(), promote.promotion().acknowledgers());
-                running.end(null);
+            running.sendStatement(() -> {
+                server.enableWrites(promote.epoch(), promote.request().requiredAcks());
+                running.finish(null);
             });
         });
     }

@@ -4,69 +4,69 @@ import java.util.TreeMap;
 
 /** Two authoritative servers: a name moves only to a newer epoch, by compare-and-set; updates come late or never. */
 final class SimDns {
-    record Served(long epoch, String primary) {}
+    record DnsRecord(long epoch, String primary) {}
 
     private final World world;
-    private final Chance chance;
-    private final TreeMap<String, Served> first = new TreeMap<>();
-    private final TreeMap<String, Served> second = new TreeMap<>();
+    private final SeededRandom random;
+    private final TreeMap<String, DnsRecord> primaryZone = new TreeMap<>();
+    private final TreeMap<String, DnsRecord> secondaryZone = new TreeMap<>();
 
-    SimDns(World world, Chance chance) {
+    SimDns(World world, SeededRandom random) {
         this.world = world;
-        this.chance = chance;
+        this.random = random;
     }
 
     void publish(SimMaster master, String group, long epoch, String primary) {
-        if (chance.percent(15)) {
+        if (random.percent(15)) {
             return;
         }
-        long delay = chance.percent(5) ? chance.millis(500, 3_000) : chance.millis(1, 10);
+        long delay = random.percent(5) ? random.millis(500, 3_000) : random.millis(1, 10);
         int restores = world.restores;
-        world.timeline.after(delay, () -> {
+        world.eventQueue.schedule(delay, () -> {
             if (restores == world.restores) {
-                update(group, new Served(epoch, primary));
+                update(group, new DnsRecord(epoch, primary));
             }
         });
-        int life = master.life();
-        world.timeline.after(chance.millis(5, 40), () -> {
-            if (epoch(first, group) == epoch && epoch(second, group) == epoch) {
-                master.arrive(life, () -> master.namesServed(group, epoch));
+        int incarnation = master.incarnation();
+        world.eventQueue.schedule(random.millis(5, 40), () -> {
+            if (epoch(primaryZone, group) == epoch && epoch(secondaryZone, group) == epoch) {
+                master.deliver(incarnation, () -> master.onDnsPublished(group, epoch));
             }
         });
     }
 
     long epoch(String group) {
-        return epoch(first, group);
+        return epoch(primaryZone, group);
     }
 
-    private static long epoch(TreeMap<String, Served> server, String group) {
-        Served served = server.get(group);
-        return served == null ? 0 : served.epoch();
+    private static long epoch(TreeMap<String, DnsRecord> server, String group) {
+        DnsRecord current = server.get(group);
+        return current == null ? 0 : current.epoch();
     }
 
-    private void update(String group, Served wanted) {
-        if (wanted.epoch() <= epoch(first, group)) {
+    private void update(String group, DnsRecord desired) {
+        if (desired.epoch() <= epoch(primaryZone, group)) {
             return;
         }
-        first.put(group, wanted);
-        world.timeline.after(chance.millis(1, 50), () -> transfer(group));
+        primaryZone.put(group, desired);
+        world.eventQueue.schedule(random.millis(1, 50), () -> transfer(group));
     }
 
     private void transfer(String group) {
-        Served now = first.get(group);
-        if (now == null) {
+        DnsRecord latest = primaryZone.get(group);
+        if (latest == null) {
             return;
         }
-        long before = epoch(second, group);
-        if (now.epoch() < before) {
-            throw world.truth.violated(
-                    "8 DNS never goes back", group + " went from epoch " + before + " to " + now.epoch());
+        long previousEpoch = epoch(secondaryZone, group);
+        if (latest.epoch() < previousEpoch) {
+            throw world.invariants.violation(
+                    "8 DNS never goes back", group + " went from epoch " + previousEpoch + " to " + latest.epoch());
         }
-        second.put(group, now);
+        secondaryZone.put(group, latest);
     }
 
-    boolean shows(String group, long epoch, String primary) {
-        Served served = second.get(group);
-        return served != null && served.epoch() == epoch && served.primary().equals(primary);
+    boolean serves(String group, long epoch, String primary) {
+        DnsRecord current = secondaryZone.get(group);
+        return current != null && current.epoch() == epoch && current.primary().equals(primary);
     }
 }

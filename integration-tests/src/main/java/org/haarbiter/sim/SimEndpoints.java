@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.hearing.EndpointReport;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.state.CheckedEndpoint;
+import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.NameEntries;
-import org.haarbiter.master.endpoints.RiseAndFall;
+import org.haarbiter.master.endpoints.RiseFallCounter;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,104 +24,104 @@ final class SimEndpoints {
             new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, INTERVAL_MILLIS, 200, 2, 2);
 
     /** The time without a probe after which a master no longer reports on an endpoint. */
-    private static final long SILENT_NANOS = 3L * INTERVAL_MILLIS * 1_000_000;
+    private static final long STALE_NANOS = 3L * INTERVAL_MILLIS * 1_000_000;
 
     /**
      * The greatest age of a finding that a leader believes. It covers the checks, the transit of the reports, and how long reports
      * count.
      */
-    private static final long LATELY_NANOS = 6_000_000_000L;
+    private static final long MAX_RESULT_AGE_NANOS = 6_000_000_000L;
 
     /** One master's checks of the endpoints. */
-    private static final class Checks {
+    private static final class CheckState {
         long setIndex;
-        final TreeMap<String, RiseAndFall> counts = new TreeMap<>();
-        final TreeMap<String, Long> lookedNanos = new TreeMap<>();
+        final TreeMap<String, RiseFallCounter> counters = new TreeMap<>();
+        final TreeMap<String, Long> probedNanos = new TreeMap<>();
     }
 
     /** The times at which each master last met success and failure at one endpoint. */
-    private static final class Met {
+    private static final class ProbeTimes {
         final TreeMap<String, Long> success = new TreeMap<>();
         final TreeMap<String, Long> failure = new TreeMap<>();
     }
 
     private final World world;
-    private final Chance chance;
+    private final SeededRandom random;
     private final TreeMap<String, Boolean> up = new TreeMap<>();
-    private final TreeMap<String, Checks> checks = new TreeMap<>();
-    private final TreeMap<String, Met> met = new TreeMap<>();
+    private final TreeMap<String, CheckState> checks = new TreeMap<>();
+    private final TreeMap<String, ProbeTimes> probeTimes = new TreeMap<>();
     private final int minHealthy;
 
-    SimEndpoints(World world, Chance chance) {
+    SimEndpoints(World world, SeededRandom random) {
         this.world = world;
-        this.chance = chance;
+        this.random = random;
         for (int i = 1; i <= 3; i++) {
             up.put("e" + i, true);
-            met.put("e" + i, new Met());
+            probeTimes.put("e" + i, new ProbeTimes());
             world.sites.put("e" + i, "s" + i);
         }
-        this.minHealthy = chance.below(3);
+        this.minHealthy = random.nextInt(3);
     }
 
     void start() {
-        up.keySet().forEach(this::comesAndGoes);
-        operate();
+        up.keySet().forEach(this::flap);
+        runOperator();
     }
 
-    private void comesAndGoes(String endpoint) {
-        world.timeline.after(chance.millis(500, 5_000), () -> {
-            if (!world.calm) {
-                up.merge(endpoint, false, (was, no) -> !was);
-                world.timeline.note(
+    private void flap(String endpoint) {
+        world.eventQueue.schedule(random.millis(500, 5_000), () -> {
+            if (!world.healed) {
+                up.merge(endpoint, false, (wasUp, ignored) -> !wasUp);
+                world.eventQueue.log(
                         "endpoint " + endpoint + (Boolean.TRUE.equals(up.get(endpoint)) ? " comes" : " goes"));
-                comesAndGoes(endpoint);
+                flap(endpoint);
             }
         });
     }
 
     /** Settles the endpoints when everything else heals: endpoints that are down stay down, but at least one is up. */
-    void settle() {
+    void heal() {
         if (up.values().stream().noneMatch(Boolean::booleanValue)) {
-            up.put("e" + (1 + chance.below(3)), true);
+            up.put("e" + (1 + random.nextInt(3)), true);
         }
     }
 
-    private void operate() {
-        world.timeline.after(chance.millis(300, 1_500), () -> {
+    private void runOperator() {
+        world.eventQueue.schedule(random.millis(300, 1_500), () -> {
             EndpointGroup group = committed();
             if (group == null) {
-                world.command(new Command.SetEndpoints(wanted(), "person", "new"));
-            } else if (chance.percent(world.calm ? 100 : 20)) {
-                order(group);
+                world.command(new Command.SetEndpoints(desired(), "person", "new"));
+            } else if (random.percent(world.healed ? 100 : 20)) {
+                override(group);
             }
-            operate();
+            runOperator();
         });
     }
 
-    private void order(EndpointGroup group) {
-        if (world.calm) {
-            group.endpoints().forEach((endpoint, each) -> {
-                CheckedEndpoint.ByHand byHand = each.state().byHand();
-                if (byHand != null) {
-                    boolean drained = byHand.order() == CheckedEndpoint.Order.DRAINED;
-                    order(endpoint, drained ? Command.EndpointAct.UNDRAIN : Command.EndpointAct.RELEASE);
+    private void override(EndpointGroup group) {
+        if (world.healed) {
+            group.endpoints().forEach((endpoint, entry) -> {
+                CheckedEndpoint.ManualOverride manual = entry.state().override();
+                if (manual != null) {
+                    boolean drained = manual.mode() == CheckedEndpoint.OverrideMode.DRAINED;
+                    override(endpoint, drained ? Command.EndpointAction.UNDRAIN : Command.EndpointAction.RELEASE);
                 }
             });
             return;
         }
-        Command.EndpointAct[] acts = Command.EndpointAct.values();
-        order("e" + (1 + chance.below(3)), acts[chance.below(acts.length)]);
+        Command.EndpointAction[] actions = Command.EndpointAction.values();
+        override("e" + (1 + random.nextInt(3)), actions[random.nextInt(actions.length)]);
     }
 
-    private void order(String endpoint, Command.EndpointAct act) {
-        world.command(new Command.OrderEndpoint(GROUP, endpoint, act, "person", "work"));
+    private void override(String endpoint, Command.EndpointAction action) {
+        world.command(new Command.OverrideEndpoint(GROUP, endpoint, action, "person", "work"));
     }
 
     private @Nullable EndpointGroup committed() {
-        return world.truth.newest().endpoints().get(GROUP);
+        return world.invariants.latestState().endpoints().get(GROUP);
     }
 
-    private EndpointGroup wanted() {
+    private EndpointGroup desired() {
         TreeMap<String, CheckedEndpoint> endpoints = new TreeMap<>();
         for (String endpoint : up.keySet()) {
             endpoints.put(
@@ -140,111 +140,113 @@ final class SimEndpoints {
     // ---- checks
 
     /** Starts the checks of a master that has just started, and knows nothing yet. */
-    void started(SimMaster master) {
-        Checks own = new Checks();
-        checks.put(master.name, own);
+    void onMasterStarted(SimMaster master) {
+        CheckState state = new CheckState();
+        checks.put(master.name, state);
         for (String endpoint : up.keySet()) {
-            look(master, own, endpoint);
+            probe(master, state, endpoint);
         }
     }
 
-    private void look(SimMaster master, Checks own, String endpoint) {
-        master.after(chance.millis(INTERVAL_MILLIS * 9 / 10, INTERVAL_MILLIS * 11 / 10), () -> {
+    private void probe(SimMaster master, CheckState state, String endpoint) {
+        master.schedule(random.millis(INTERVAL_MILLIS * 9 / 10, INTERVAL_MILLIS * 11 / 10), () -> {
             EndpointGroup group = master.arbiter().state().endpoints().get(GROUP);
             if (group != null) {
-                if (own.setIndex != group.setIndex()) {
-                    own.setIndex = group.setIndex();
-                    own.counts.clear();
+                if (state.setIndex != group.setIndex()) {
+                    state.setIndex = group.setIndex();
+                    state.counters.clear();
                 }
                 boolean success = Boolean.TRUE.equals(up.get(endpoint))
-                        && !world.network.cut(master.name, endpoint)
-                        && !world.network.cut(endpoint, master.name);
-                own.counts
-                        .computeIfAbsent(endpoint, e -> new RiseAndFall(CHECK.rise(), CHECK.fall()))
-                        .count(success);
-                own.lookedNanos.put(endpoint, master.clock());
-                Met at = met.computeIfAbsent(endpoint, e -> new Met());
-                (success ? at.success : at.failure).put(master.name, world.timeline.now());
+                        && !world.network.isCut(master.name, endpoint)
+                        && !world.network.isCut(endpoint, master.name);
+                state.counters
+                        .computeIfAbsent(endpoint, e -> new RiseFallCounter(CHECK.rise(), CHECK.fall()))
+                        .recordResult(success);
+                state.probedNanos.put(endpoint, master.clock());
+                ProbeTimes times = probeTimes.computeIfAbsent(endpoint, e -> new ProbeTimes());
+                (success ? times.success : times.failure).put(master.name, world.eventQueue.now());
             }
-            look(master, own, endpoint);
+            probe(master, state, endpoint);
         });
     }
 
     /** A master's report of its findings. */
     EndpointReport report(SimMaster master) {
-        Checks own = checks.getOrDefault(master.name, new Checks());
-        TreeMap<String, EndpointReport.Finding> found = new TreeMap<>();
-        own.counts.forEach((endpoint, count) -> {
-            Boolean healthy = count.healthy();
-            long age = master.clock() - own.lookedNanos.getOrDefault(endpoint, Long.MIN_VALUE / 2);
-            if (healthy != null && age < SILENT_NANOS) {
-                found.put(endpoint, new EndpointReport.Finding(healthy, healthy ? "connected" : "refused"));
+        CheckState state = checks.getOrDefault(master.name, new CheckState());
+        TreeMap<String, EndpointReport.CheckResult> results = new TreeMap<>();
+        state.counters.forEach((endpoint, counter) -> {
+            Boolean healthy = counter.healthy();
+            long age = master.clock() - state.probedNanos.getOrDefault(endpoint, Long.MIN_VALUE / 2);
+            if (healthy != null && age < STALE_NANOS) {
+                results.put(endpoint, new EndpointReport.CheckResult(healthy, healthy ? "connected" : "refused"));
             }
         });
-        return new EndpointReport(new TreeMap<>(Map.of(GROUP, new EndpointReport.OfGroup(own.setIndex, found))));
+        return new EndpointReport(
+                new TreeMap<>(Map.of(GROUP, new EndpointReport.GroupFindings(state.setIndex, results))));
     }
 
     // ---- truth
 
     /** Checks a judgement that a leader is about to make. Most masters must have found the same. */
-    void believes(SimMaster leader, NameEntries.EndpointsJudged entry) {
-        entry.judgements()
-                .getOrDefault(GROUP, new NameEntries.EndpointsJudged.OfEndpointGroup(0, new TreeMap<>()))
-                .found()
-                .forEach((endpoint, judgement) -> {
-                    Met at = met.getOrDefault(endpoint, new Met());
-                    long since = world.timeline.now() - LATELY_NANOS;
-                    List<String> so = (judgement.healthy() ? at.success : at.failure)
+    void checkMajority(SimMaster leader, DnsEntries.EndpointHealthChanged entry) {
+        entry.changes()
+                .getOrDefault(GROUP, new DnsEntries.EndpointHealthChanged.GroupVerdicts(0, new TreeMap<>()))
+                .verdicts()
+                .forEach((endpoint, verdict) -> {
+                    ProbeTimes times = probeTimes.getOrDefault(endpoint, new ProbeTimes());
+                    long since = world.eventQueue.now() - MAX_RESULT_AGE_NANOS;
+                    List<String> agreeing = (verdict.healthy() ? times.success : times.failure)
                             .entrySet().stream()
-                                    .filter(each -> each.getValue() >= since)
+                                    .filter(probeTime -> probeTime.getValue() >= since)
                                     .map(Map.Entry::getKey)
                                     .toList();
-                    if (so.size() <= world.masters.size() / 2) {
-                        throw world.truth.violated(
+                    if (agreeing.size() <= world.masters.size() / 2) {
+                        throw world.invariants.violation(
                                 "14 most masters judge",
-                                leader.name + " finds " + endpoint + (judgement.healthy() ? " healthy" : " unhealthy")
-                                        + ", and of " + world.masters.size() + " masters only " + so
+                                leader.name + " finds " + endpoint + (verdict.healthy() ? " healthy" : " unhealthy")
+                                        + ", and of " + world.masters.size() + " masters only " + agreeing
                                         + " have met that lately");
                     }
                 });
     }
 
     /** Checks the endpoints' invariant after a state has been committed. */
-    void applied() {
+    void onApplied() {
         EndpointGroup group = committed();
         if (group == null) {
             return;
         }
         if (group.served().isEmpty()) {
-            throw world.truth.violated("15 a name leads somewhere", "no clients are sent to any of " + group);
+            throw world.invariants.violation("15 a name leads somewhere", "no clients are sent to any of " + group);
         }
-        long fit =
-                group.endpoints().values().stream().filter(CheckedEndpoint::fit).count();
+        long eligible = group.endpoints().values().stream()
+                .filter(CheckedEndpoint::isEligible)
+                .count();
         long served = group.served().size();
-        if (fit < Math.max(1, group.minHealthy()) && served < fit) {
-            throw world.truth.violated(
+        if (eligible < Math.max(1, group.minHealthy()) && served < eligible) {
+            throw world.invariants.violation(
                     "15 a name leads somewhere", "clients aren't sent to all that are fit: " + group);
         }
     }
 
     /** The reason why clients aren't sent to the right endpoints once everything has healed; null if they are. */
     @Nullable
-    String notWell() {
+    String unhealthyReason() {
         EndpointGroup group = committed();
         if (group == null) {
             return "no endpoints are set";
         }
         TreeSet<String> healthy = new TreeSet<>();
-        up.forEach((endpoint, is) -> {
-            if (is) {
+        up.forEach((endpoint, isHealthy) -> {
+            if (isHealthy) {
                 healthy.add(endpoint);
             }
         });
-        for (Map.Entry<String, CheckedEndpoint> each : group.endpoints().entrySet()) {
-            boolean is = each.getValue().state().health() == CheckedEndpoint.Health.HEALTHY;
-            if (each.getValue().state().byHand() != null || is != healthy.contains(each.getKey())) {
-                return each.getKey() + " is " + each.getValue().state() + ", and "
-                        + (healthy.contains(each.getKey()) ? "up" : "down");
+        for (Map.Entry<String, CheckedEndpoint> entry : group.endpoints().entrySet()) {
+            boolean isHealthy = entry.getValue().state().health() == CheckedEndpoint.Health.HEALTHY;
+            if (entry.getValue().state().override() != null || isHealthy != healthy.contains(entry.getKey())) {
+                return entry.getKey() + " is " + entry.getValue().state() + ", and "
+                        + (healthy.contains(entry.getKey()) ? "up" : "down");
             }
         }
         boolean enough = healthy.size() >= group.minHealthy();

@@ -2,11 +2,11 @@ package org.haarbiter.sim;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** A simulated group: its servers and agents, and the policy that it is meant to have. */
@@ -18,10 +18,10 @@ final class SimGroup {
     final List<SimServer> servers = new ArrayList<>();
     final List<SimAgent> agents = new ArrayList<>();
     final String[] uuids;
-    private int histories;
+    private int historyCount;
 
     /** The time at which an operator last ordered a promotion. */
-    long orderedAt;
+    long lastPromoteNanos;
 
     SimGroup(String name, PositionKind kind, Policy policy, int size, World world) {
         this.name = name;
@@ -36,21 +36,21 @@ final class SimGroup {
 
     /** A new number for a history that a Redis server begins. */
     int nextHistory() {
-        return 0xa00 + ++histories;
+        return 0xa00 + ++historyCount;
     }
 
     /** The group's current policy. */
     Policy policy() {
-        Group committed = world.truth.newest().group(name);
+        Group committed = world.invariants.latestState().group(name);
         return committed == null ? policy : committed.policy();
     }
 
-    boolean lossless() {
+    boolean isLossless() {
         return policy().durability() == Durability.LOSSLESS;
     }
 
     @Nullable
-    SimServer at(@Nullable Endpoint address) {
+    SimServer serverAt(@Nullable HostPort address) {
         for (SimServer server : servers) {
             if (server.address.equals(address)) {
                 return server;

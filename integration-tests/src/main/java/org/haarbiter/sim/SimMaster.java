@@ -9,55 +9,55 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
-import org.haarbiter.master.core.Answering;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.hearing.EndpointReport;
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Testimony;
-import org.haarbiter.master.core.hearing.Testimony.MemberName;
-import org.haarbiter.master.core.rules.Outcome;
+import org.haarbiter.master.core.HeartbeatResponder;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.observed.PeerLivenessReport;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Entry;
+import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Masters;
-import org.haarbiter.master.core.state.NameEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
-import org.haarbiter.master.endpoints.EndpointRounds;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Heartbeat;
+import org.haarbiter.master.endpoints.EndpointVoteCollector;
 import org.jspecify.annotations.Nullable;
 
 /** A master: the real arbiter, driven as the master's loop drives it, over a small Raft of the simulator's own. */
 final class SimMaster extends SimProcess {
-    private static final long RAFT_BEAT = 80_000_000;
+    private static final long RAFT_HEARTBEAT = 80_000_000;
     private static final long TICK = 50_000_000;
-    private static final long ANSWER_LIMIT = 500_000_000;
+    private static final long RESPONSE_TIMEOUT = 500_000_000;
 
     /**
      * The least time between two rounds of answers during a switch. The gaps derive from the agents' heartbeats, as in the master's
      * settings.
      */
-    private static final long SWITCH_GAP = SimAgent.HEARTBEAT / 20;
+    private static final long SWITCH_GAP = SimAgent.HEARTBEAT_NANOS / 20;
 
-    private static final long STEADY_GAP = SimAgent.HEARTBEAT / 2;
+    private static final long STEADY_GAP = SimAgent.HEARTBEAT_NANOS / 2;
 
     /** The time limit of a round: two election timeouts, as in the master's log. */
-    private static final long ROUND_LIMIT = 1_000_000_000;
+    private static final long ROUND_TIMEOUT = 1_000_000_000;
 
-    private static final long GAP = 450_000_000;
-    private static final long LATELY = 1_600_000_000;
+    private static final long HEARTBEAT_GAP = 450_000_000;
+    private static final long RECENT_GAP_WINDOW = 1_600_000_000;
 
-    record Item(long term, @Nullable Entry entry) {}
+    record RaftEntry(long term, @Nullable LogEntry entry) {}
 
     /**
      * A copy of a master's data directory.
      *
      * @param state the state after the entries
      */
-    record Backup(List<Item> log, long term, ClusterState state) {
+    record Backup(List<RaftEntry> log, long term, ClusterState state) {
         static final Backup EMPTY = new Backup(List.of(), 0, ClusterState.empty());
 
         int index() {
@@ -68,51 +68,51 @@ final class SimMaster extends SimProcess {
     private final World world;
     private final Masters masters;
     private final SimNetwork network;
-    private final Chance chance;
+    private final SeededRandom random;
 
     // On disk.
-    private final List<Item> log = new ArrayList<>();
+    private final List<RaftEntry> log = new ArrayList<>();
     private long term;
     private @Nullable String votedFor;
 
     // In memory.
     private Arbiter arbiter;
-    private Answering<SimAgent> answering;
-    private @Nullable EndpointRounds endpointRounds;
-    private boolean leads;
+    private HeartbeatResponder<SimAgent> responder;
+    private @Nullable EndpointVoteCollector endpointVotes;
+    private boolean leader;
     private boolean announced;
-    private int committed;
-    private int applied;
+    private int commitIndex;
+    private int appliedIndex;
     private ClusterState state = ClusterState.empty();
-    private long electionAt;
+    private long electionDeadline;
     private final TreeSet<String> votes = new TreeSet<>();
-    private final TreeMap<String, Integer> next = new TreeMap<>();
-    private final TreeMap<String, Integer> match = new TreeMap<>();
-    private long readNumber;
-    private final TreeMap<String, Long> readSeen = new TreeMap<>();
-    private Answering<SimAgent>.@Nullable Round round;
+    private final TreeMap<String, Integer> nextIndex = new TreeMap<>();
+    private final TreeMap<String, Integer> matchIndex = new TreeMap<>();
+    private long readSequence;
+    private final TreeMap<String, Long> ackedReads = new TreeMap<>();
+    private HeartbeatResponder<SimAgent>.@Nullable ConfirmationRound round;
     private long roundNumber;
     private int noopIndex;
-    private final TreeMap<String, Long> asking = new TreeMap<>();
-    private final TreeMap<String, Long> lastHeard = new TreeMap<>();
-    private final TreeMap<String, Long> gapEnded = new TreeMap<>();
+    private final TreeMap<String, Long> pendingRequests = new TreeMap<>();
+    private final TreeMap<String, Long> lastSeenNanos = new TreeMap<>();
+    private final TreeMap<String, Long> gapEndNanos = new TreeMap<>();
 
-    SimMaster(String name, SortedMap<String, String> quorum, World world, Chance chance) {
-        super(name, world.timeline, chance);
+    SimMaster(String name, SortedMap<String, String> quorum, World world, SeededRandom random) {
+        super(name, world.eventQueue, random);
         this.masters = new Masters(name, quorum);
         this.world = world;
         this.network = world.network;
-        this.chance = chance;
-        this.arbiter = new Arbiter(world.limits, masters, 0);
-        this.answering = answering(arbiter);
+        this.random = random;
+        this.arbiter = new Arbiter(world.timeouts, masters, 0);
+        this.responder = newResponder(arbiter);
     }
 
-    private static Answering<SimAgent> answering(Arbiter arbiter) {
-        return new Answering<>(arbiter, SWITCH_GAP, STEADY_GAP);
+    private static HeartbeatResponder<SimAgent> newResponder(Arbiter arbiter) {
+        return new HeartbeatResponder<>(arbiter, SWITCH_GAP, STEADY_GAP);
     }
 
-    boolean leads() {
-        return up() && leads && announced;
+    boolean isLeader() {
+        return isUp() && leader && announced;
     }
 
     Arbiter arbiter() {
@@ -124,40 +124,40 @@ final class SimMaster extends SimProcess {
     }
 
     void start() {
-        begin();
-        arbiter = new Arbiter(world.limits, masters, clock());
-        answering = answering(arbiter);
-        asking.clear();
-        lastHeard.clear();
-        gapEnded.clear();
-        leads = false;
+        markStarted();
+        arbiter = new Arbiter(world.timeouts, masters, clock());
+        responder = newResponder(arbiter);
+        pendingRequests.clear();
+        lastSeenNanos.clear();
+        gapEndNanos.clear();
+        leader = false;
         announced = false;
-        committed = 0;
-        applied = 0;
+        commitIndex = 0;
+        appliedIndex = 0;
         state = ClusterState.empty();
         round = null;
         resetElection();
-        watchElection();
+        runElectionTimer();
         SimEndpoints endpoints = world.endpoints;
         if (endpoints != null) {
-            endpoints.started(this);
-            endpointRounds = new EndpointRounds(
+            endpoints.onMasterStarted(this);
+            endpointVotes = new EndpointVoteCollector(
                     masters,
-                    world.limits.silenceMillis(),
+                    world.timeouts.heartbeatTimeoutMillis(),
                     () -> CompletableFuture.completedFuture(endpoints.report(this)),
-                    other -> askAboutEndpoints(endpoints, other),
-                    act -> act.accept(arbiter));
+                    other -> requestEndpointReport(endpoints, other),
+                    action -> action.accept(arbiter));
         }
         tick();
     }
 
-    void stop(String how) {
-        world.timeline.note("master " + name + " ended: " + how);
-        end();
+    void stop(String reason) {
+        world.eventQueue.log("master " + name + " ended: " + reason);
+        markExited();
     }
 
     Backup backUp() {
-        return new Backup(List.copyOf(log.subList(0, applied)), term, state);
+        return new Backup(List.copyOf(log.subList(0, appliedIndex)), term, state);
     }
 
     /** Replaces the data directory of this stopped master. */
@@ -171,15 +171,15 @@ final class SimMaster extends SimProcess {
     // ---- Raft
 
     private void resetElection() {
-        electionAt = clock() + chance.millis(300, 700);
+        electionDeadline = clock() + random.millis(300, 700);
     }
 
-    private void watchElection() {
-        after(20_000_000, () -> {
-            if (!leads && clock() >= electionAt) {
+    private void runElectionTimer() {
+        schedule(20_000_000, () -> {
+            if (!leader && clock() >= electionDeadline) {
                 campaign();
             }
-            watchElection();
+            runElectionTimer();
         });
     }
 
@@ -193,172 +193,179 @@ final class SimMaster extends SimProcess {
         votes.clear();
         votes.add(name);
         resetElection();
-        long mine = term;
+        long currentTerm = term;
         int size = log.size();
-        long last = lastTerm();
+        long lastLogTerm = lastTerm();
         for (SimMaster other : world.masters) {
             if (other != this) {
-                send(other, () -> other.voteAsked(this, mine, size, last));
+                send(other, () -> other.onVoteRequest(this, currentTerm, size, lastLogTerm));
             }
         }
-        elected();
+        maybeBecomeLeader();
     }
 
     /** Starts an election at once, because the leadership is handed to this master. */
     void campaignNow() {
-        if (!leads) {
+        if (!leader) {
             campaign();
         }
     }
 
-    private void send(SimMaster other, Runnable what) {
-        int itsLife = other.life();
-        network.datagram(name, other.name, () -> other.arrive(itsLife, what));
+    private void send(SimMaster other, Runnable action) {
+        int incarnation = other.incarnation();
+        network.sendDatagram(name, other.name, () -> other.deliver(incarnation, action));
     }
 
-    private void voteAsked(SimMaster from, long itsTerm, int itsSize, long itsLast) {
-        newer(itsTerm);
-        boolean upToDate = itsLast > lastTerm() || (itsLast == lastTerm() && itsSize >= log.size());
-        if (itsTerm != term || !upToDate || (votedFor != null && !votedFor.equals(from.name))) {
-            long mine = term;
-            send(from, () -> from.newer(mine));
+    private void onVoteRequest(SimMaster from, long peerTerm, int peerLogSize, long peerLastTerm) {
+        observeTerm(peerTerm);
+        boolean upToDate = peerLastTerm > lastTerm() || (peerLastTerm == lastTerm() && peerLogSize >= log.size());
+        if (peerTerm != term || !upToDate || (votedFor != null && !votedFor.equals(from.name))) {
+            long currentTerm = term;
+            send(from, () -> from.observeTerm(currentTerm));
             return;
         }
         votedFor = from.name;
         resetElection();
-        send(from, () -> from.voted(this, itsTerm));
+        send(from, () -> from.onVoteGranted(this, peerTerm));
     }
 
-    private void voted(SimMaster from, long itsTerm) {
-        if (itsTerm == term && !leads && name.equals(votedFor)) {
+    private void onVoteGranted(SimMaster from, long peerTerm) {
+        if (peerTerm == term && !leader && name.equals(votedFor)) {
             votes.add(from.name);
-            elected();
+            maybeBecomeLeader();
         }
     }
 
-    private void elected() {
-        if (leads || votes.size() <= world.masters.size() / 2) {
+    private void maybeBecomeLeader() {
+        if (leader || votes.size() <= world.masters.size() / 2) {
             return;
         }
-        leads = true;
+        leader = true;
         announced = false;
         world.count("leader-elected");
-        world.timeline.note("master " + name + " is elected in term " + term);
+        world.eventQueue.log("master " + name + " is elected in term " + term);
         for (SimMaster other : world.masters) {
-            next.put(other.name, log.size());
-            match.put(other.name, 0);
-            readSeen.put(other.name, 0L);
+            nextIndex.put(other.name, log.size());
+            matchIndex.put(other.name, 0);
+            ackedReads.put(other.name, 0L);
         }
-        log.add(new Item(term, null));
+        log.add(new RaftEntry(term, null));
         noopIndex = log.size();
-        beat(term);
+        sendHeartbeats(term);
     }
 
-    private void newer(long itsTerm) {
-        if (itsTerm > term) {
-            term = itsTerm;
+    private void observeTerm(long peerTerm) {
+        if (peerTerm > term) {
+            term = peerTerm;
             votedFor = null;
             stepDown();
         }
     }
 
     private void stepDown() {
-        if (!leads) {
+        if (!leader) {
             return;
         }
-        leads = false;
+        leader = false;
         resetElection();
         if (announced) {
             announced = false;
-            world.timeline.note("master " + name + " steps down");
-            answering.leaderStopped();
+            world.eventQueue.log("master " + name + " steps down");
+            responder.onLeaderStopped();
         }
-        roundEnded(false);
+        finishRound(false);
     }
 
-    private void beat(long inTerm) {
-        if (!leads || term != inTerm) {
+    private void sendHeartbeats(long leaderTerm) {
+        if (!leader || term != leaderTerm) {
             return;
         }
         replicate();
-        after(RAFT_BEAT, () -> beat(inTerm));
+        schedule(RAFT_HEARTBEAT, () -> sendHeartbeats(leaderTerm));
     }
 
     private void replicate() {
         for (SimMaster other : world.masters) {
             if (other != this) {
-                append(other);
+                sendAppend(other);
             }
         }
-        advance();
+        advanceCommitIndex();
     }
 
-    private void append(SimMaster other) {
-        int from = next.getOrDefault(other.name, log.size());
-        long before = from == 0 ? 0 : log.get(from - 1).term();
-        List<Item> items = from == log.size() ? List.of() : List.copyOf(log.subList(from, log.size()));
-        long mine = term;
-        int commit = committed;
-        long read = readNumber;
-        send(other, () -> other.appended(this, mine, from, before, items, commit, read));
+    private void sendAppend(SimMaster other) {
+        int from = nextIndex.getOrDefault(other.name, log.size());
+        long prevTerm = from == 0 ? 0 : log.get(from - 1).term();
+        List<RaftEntry> entries = from == log.size() ? List.of() : List.copyOf(log.subList(from, log.size()));
+        long currentTerm = term;
+        int commit = commitIndex;
+        long read = readSequence;
+        send(other, () -> other.onAppend(this, currentTerm, from, prevTerm, entries, commit, read));
     }
 
-    private void appended(SimMaster from, long itsTerm, int at, long before, List<Item> items, int commit, long read) {
-        newer(itsTerm);
-        if (itsTerm < term) {
-            long mine = term;
-            send(from, () -> from.newer(mine));
+    private void onAppend(
+            SimMaster from,
+            long peerTerm,
+            int prevIndex,
+            long prevTerm,
+            List<RaftEntry> entries,
+            int commit,
+            long read) {
+        observeTerm(peerTerm);
+        if (peerTerm < term) {
+            long currentTerm = term;
+            send(from, () -> from.observeTerm(currentTerm));
             return;
         }
         stepDown();
         resetElection();
-        if (at > log.size() || (at > 0 && log.get(at - 1).term() != before)) {
-            int size = Math.min(log.size(), Math.max(0, at - 1));
-            send(from, () -> from.appendAnswered(this, itsTerm, false, size, read));
+        if (prevIndex > log.size() || (prevIndex > 0 && log.get(prevIndex - 1).term() != prevTerm)) {
+            int size = Math.min(log.size(), Math.max(0, prevIndex - 1));
+            send(from, () -> from.onAppendResponse(this, peerTerm, false, size, read));
             return;
         }
-        for (int i = 0; i < items.size(); i++) {
-            int place = at + i;
-            if (place < log.size() && log.get(place).term() != items.get(i).term()) {
-                while (log.size() > place) {
+        for (int i = 0; i < entries.size(); i++) {
+            int index = prevIndex + i;
+            if (index < log.size() && log.get(index).term() != entries.get(i).term()) {
+                while (log.size() > index) {
                     log.remove(log.size() - 1);
                 }
             }
-            if (place == log.size()) {
-                log.add(items.get(i));
+            if (index == log.size()) {
+                log.add(entries.get(i));
             }
         }
-        int matched = at + items.size();
+        int matched = prevIndex + entries.size();
         commitTo(Math.min(commit, matched));
-        send(from, () -> from.appendAnswered(this, itsTerm, true, matched, read));
+        send(from, () -> from.onAppendResponse(this, peerTerm, true, matched, read));
     }
 
-    private void appendAnswered(SimMaster from, long itsTerm, boolean accepted, int size, long read) {
-        newer(itsTerm);
-        if (!leads || itsTerm != term) {
+    private void onAppendResponse(SimMaster from, long peerTerm, boolean accepted, int size, long read) {
+        observeTerm(peerTerm);
+        if (!leader || peerTerm != term) {
             return;
         }
-        readSeen.merge(from.name, read, Math::max);
+        ackedReads.merge(from.name, read, Math::max);
         if (accepted) {
-            match.merge(from.name, size, Math::max);
-            next.merge(from.name, size, Math::max);
+            matchIndex.merge(from.name, size, Math::max);
+            nextIndex.merge(from.name, size, Math::max);
         } else {
-            next.put(from.name, size);
-            append(from);
+            nextIndex.put(from.name, size);
+            sendAppend(from);
         }
-        advance();
-        confirmed();
+        advanceCommitIndex();
+        checkConfirmation();
     }
 
-    private void advance() {
-        for (int size = log.size(); size > committed && log.get(size - 1).term() == term; size--) {
-            int have = 1;
+    private void advanceCommitIndex() {
+        for (int size = log.size(); size > commitIndex && log.get(size - 1).term() == term; size--) {
+            int acks = 1;
             for (SimMaster other : world.masters) {
-                if (other != this && match.getOrDefault(other.name, 0) >= size) {
-                    have++;
+                if (other != this && matchIndex.getOrDefault(other.name, 0) >= size) {
+                    acks++;
                 }
             }
-            if (have > world.masters.size() / 2) {
+            if (acks > world.masters.size() / 2) {
                 commitTo(size);
                 return;
             }
@@ -366,263 +373,267 @@ final class SimMaster extends SimProcess {
     }
 
     private void commitTo(int size) {
-        committed = Math.max(committed, size);
-        while (applied < committed) {
-            Item item = log.get(applied);
-            applied++;
-            Entry entry = item.entry();
+        commitIndex = Math.max(commitIndex, size);
+        while (appliedIndex < commitIndex) {
+            RaftEntry item = log.get(appliedIndex);
+            appliedIndex++;
+            LogEntry entry = item.entry();
             if (entry != null) {
                 apply(entry);
             }
-            if (leads && !announced && applied >= noopIndex) {
+            if (leader && !announced && appliedIndex >= noopIndex) {
                 announced = true;
-                answering.leaderStarted(term, clock());
-                world.timeline.note("master " + name + " leads term " + term);
-                confirm();
+                responder.onLeaderStarted(term, clock());
+                world.eventQueue.log("master " + name + " leads term " + term);
+                startConfirmation();
             }
         }
     }
 
     // ---- the loop
 
-    private void apply(Entry entry) {
+    private void apply(LogEntry entry) {
         ClusterState before = state;
-        state = entry.applyTo(before, applied);
-        world.truth.applied(this, applied, entry, before, state);
-        arbiter.applied(state, clock());
-        if (!arbiter.leading() || !leads) {
+        state = entry.applyTo(before, appliedIndex);
+        world.invariants.onApplied(this, appliedIndex, entry, before, state);
+        arbiter.onApplied(state, clock());
+        if (!arbiter.isLeader() || !leader) {
             return;
         }
         String group = entry.group();
-        answering.committed(group);
-        sendAnswers();
+        responder.onCommitted(group);
+        sendResponses();
         decide(group);
         // A real loop looks once for many entries. In a large fleet the next tick stands in for that.
-        if (arbiter.waitingForATurn() > 0 && !world.large()) {
+        if (arbiter.queuedSwitches() > 0 && !world.isLarge()) {
             decideAll();
         }
-        confirm();
+        startConfirmation();
     }
 
     private void decideAll() {
-        arbiter.decide(clock(), world.wallMillis()).forEach(this::propose);
-        arbiter.takeFaults().values().forEach(fault -> {
+        arbiter.decide(clock(), world.timestampMillis()).forEach(this::propose);
+        arbiter.takeErrors().values().forEach(fault -> {
             throw fault;
         });
     }
 
-    private void lookWhoIsWell() {
-        Entry serving = arbiter.serving(clock(), world.wallMillis());
+    private void updateServingMembers() {
+        LogEntry serving = arbiter.decideServing(clock(), world.timestampMillis());
         if (serving != null) {
             propose(serving);
         }
     }
 
     /** Asks the other masters about the members that this master doesn't hear, and hands the lead to a master that hears more. */
-    private void listenToOthers() {
-        long asked = clock();
-        SortedSet<MemberName> unheard = arbiter.listening().toAsk(asked);
-        for (SimMaster other : unheard.isEmpty() ? List.<SimMaster>of() : world.masters) {
-            Long before = asking.get(other.name);
-            if (other == this || (before != null && asked - before < ANSWER_LIMIT)) {
+    private void queryPeerLiveness() {
+        long requestNanos = clock();
+        SortedSet<MemberName> unreachable = arbiter.liveness().membersToQuery(requestNanos);
+        for (SimMaster other : unreachable.isEmpty() ? List.<SimMaster>of() : world.masters) {
+            Long pendingSince = pendingRequests.get(other.name);
+            if (other == this || (pendingSince != null && requestNanos - pendingSince < RESPONSE_TIMEOUT)) {
                 continue;
             }
-            asking.put(other.name, asked);
+            pendingRequests.put(other.name, requestNanos);
             send(other, () -> {
-                Testimony testimony = other.arbiter.listening().testify(unheard, other.clock());
+                PeerLivenessReport livenessReport = other.arbiter.liveness().livenessReport(unreachable, other.clock());
                 other.send(this, () -> {
-                    asking.remove(other.name);
+                    pendingRequests.remove(other.name);
                     world.count("testimony");
-                    arbiter.listening().testified(other.name, testimony, asked, clock());
+                    arbiter.liveness().recordPeerReport(other.name, livenessReport, requestNanos, clock());
                 });
             });
         }
-        String better = arbiter.listening().betterLeader(asked);
-        if (better != null) {
+        String betterLeader = arbiter.liveness().betterLeader(requestNanos);
+        if (betterLeader != null) {
             world.count("leader-handed-over");
-            world.timeline.note("master " + name + " hands the lead to " + better);
+            world.eventQueue.log("master " + name + " hands the lead to " + betterLeader);
             for (SimMaster other : world.masters) {
-                if (other.name.equals(better)) {
+                if (other.name.equals(betterLeader)) {
                     send(other, other::campaignNow);
                 }
             }
         }
     }
 
-    private CompletableFuture<EndpointReport> askAboutEndpoints(SimEndpoints endpoints, String name) {
-        CompletableFuture<EndpointReport> answer = new CompletableFuture<>();
+    private CompletableFuture<EndpointReport> requestEndpointReport(SimEndpoints endpoints, String name) {
+        CompletableFuture<EndpointReport> response = new CompletableFuture<>();
         for (SimMaster other : world.masters) {
             if (other.name.equals(name)) {
                 send(other, () -> {
                     EndpointReport report = endpoints.report(other);
-                    other.send(this, () -> answer.complete(report));
+                    other.send(this, () -> response.complete(report));
                 });
             }
         }
-        after(ANSWER_LIMIT, () -> answer.completeExceptionally(new TimeoutException(name + " doesn't answer")));
-        return answer;
+        schedule(
+                RESPONSE_TIMEOUT, () -> response.completeExceptionally(new TimeoutException(name + " doesn't answer")));
+        return response;
     }
 
-    private void judgeEndpoints() {
+    private void evaluateEndpoints() {
         SimEndpoints endpoints = world.endpoints;
-        if (endpoints == null || endpointRounds == null) {
+        if (endpoints == null || endpointVotes == null) {
             return;
         }
-        endpointRounds.tick(arbiter, clock());
-        if (arbiter.judgeEndpoints(clock(), world.wallMillis()) instanceof NameEntries.EndpointsJudged judged) {
-            endpoints.believes(this, judged);
-            propose(judged);
+        endpointVotes.tick(arbiter, clock());
+        if (arbiter.evaluateEndpoints(clock(), world.timestampMillis())
+                instanceof DnsEntries.EndpointHealthChanged change) {
+            endpoints.checkMajority(this, change);
+            propose(change);
         }
     }
 
     /** True if this master may have said lately that it doesn't hear a member. No two groups have a member of the same name. */
-    boolean mayMiss(String member) {
+    boolean mayReportUnreachable(String member) {
         long now = clock();
-        return !up()
-                || frozen()
-                || now - lastHeard.getOrDefault(member, Long.MIN_VALUE / 2) >= GAP
-                || now - gapEnded.getOrDefault(member, Long.MIN_VALUE / 2) < LATELY;
+        return !isUp()
+                || isFrozen()
+                || now - lastSeenNanos.getOrDefault(member, Long.MIN_VALUE / 2) >= HEARTBEAT_GAP
+                || now - gapEndNanos.getOrDefault(member, Long.MIN_VALUE / 2) < RECENT_GAP_WINDOW;
     }
 
     /** Takes a heartbeat of a clone's agent, and checks that it does not displace an original that keeps reporting. */
-    void heardClone(SimAgent connection, Heartbeat heartbeat) {
+    void onCloneHeartbeat(SimAgent connection, Heartbeat heartbeat) {
         SimServer original = connection.server;
-        Heard before = arbiter.heardOf(original.group.name).get(original.name);
-        answering.heard(heartbeat, clock(), connection);
-        Heard after = arbiter.heardOf(original.group.name).get(original.name);
+        ReceivedReport before = arbiter.reportsOf(original.group.name).get(original.name);
+        responder.recordHeartbeat(heartbeat, clock(), connection);
+        ReceivedReport after = arbiter.reportsOf(original.group.name).get(original.name);
         if (before != null
                 && after != null
-                && before.sighting().address().equals(original.address)
-                && !after.sighting().address().equals(original.address)) {
+                && before.report().address().equals(original.address)
+                && !after.report().address().equals(original.address)) {
             world.count("clone-accepted");
-            world.truth.displacedByClone(this, original, clock() - before.arrivedNanos());
+            world.invariants.checkCloneTakeover(this, original, clock() - before.arrivedNanos());
         }
-        if (arbiter.leading()) {
+        if (arbiter.isLeader()) {
             decide(original.group.name);
-            sendAnswers();
-            confirm();
+            sendResponses();
+            startConfirmation();
         }
     }
 
-    void heard(SimAgent agent, Heartbeat heartbeat) {
+    void onHeartbeat(SimAgent agent, Heartbeat heartbeat) {
         long now = clock();
         // An agent that hasn't reached its server yet has nothing to say of it.
-        if (heartbeat.sighting().reached()) {
-            Long before = lastHeard.put(agent.server.name, now);
-            if (before == null || now - before >= GAP) {
-                gapEnded.put(agent.server.name, now);
+        if (heartbeat.report().serverReached()) {
+            Long before = lastSeenNanos.put(agent.server.name, now);
+            if (before == null || now - before >= HEARTBEAT_GAP) {
+                gapEndNanos.put(agent.server.name, now);
             }
         }
-        if (answering.heard(heartbeat, now, agent) != null) {
+        if (responder.recordHeartbeat(heartbeat, now, agent) != null) {
             world.count("heartbeat-refused");
-        } else if (arbiter.leading()) {
+        } else if (arbiter.isLeader()) {
             decide(agent.server.group.name);
-            sendAnswers();
-            confirm();
+            sendResponses();
+            startConfirmation();
         }
     }
 
     private void decide(String group) {
-        Entry entry = arbiter.decide(group, clock(), world.wallMillis());
+        LogEntry entry = arbiter.decide(group, clock(), world.timestampMillis());
         if (entry != null) {
             propose(entry);
         }
     }
 
-    private void propose(Entry entry) {
-        if (!leads || arbiter.term() != term) {
-            arbiter.proposalEnded(entry.group());
+    private void propose(LogEntry entry) {
+        if (!leader || arbiter.term() != term) {
+            arbiter.onProposalEnded(entry.group());
             return;
         }
-        world.timeline.note("master " + name + " proposes " + World.describe(entry));
+        world.eventQueue.log("master " + name + " proposes " + World.describe(entry));
         if (entry instanceof SwitchEntries.SwitchStarted started && started.trigger() == Trigger.PRIMARY_SILENT) {
-            world.truth.believesSilence(this, started.group());
+            world.invariants.checkUnreachableConfirmed(this, started.group());
         }
-        world.truth.proposed(this, entry);
-        answering.proposed(entry.group());
-        log.add(new Item(term, entry));
+        world.invariants.onProposed(this, entry);
+        responder.onProposed(entry.group());
+        log.add(new RaftEntry(term, entry));
         replicate();
     }
 
     private void tick() {
-        after(TICK, this::tick);
-        answering.tick();
-        sendAnswers();
+        schedule(TICK, this::tick);
+        responder.tick();
+        sendResponses();
         decideAll();
-        lookWhoIsWell();
-        if (!arbiter.leading()) {
+        updateServingMembers();
+        if (!arbiter.isLeader()) {
             return;
         }
-        listenToOthers();
-        judgeEndpoints();
+        queryPeerLiveness();
+        evaluateEndpoints();
         for (Group group : state.groups().values()) {
-            boolean named = group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting;
-            if (named && group.names().publishedEpoch() < group.epoch()) {
+            boolean publishable = group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting;
+            if (publishable && group.dns().publishedEpoch() < group.epoch()) {
                 world.dns.publish(this, group.name(), group.epoch(), group.primary());
             }
         }
-        confirm();
+        startConfirmation();
     }
 
-    void namesServed(String group, long epoch) {
-        arbiter.namesServed(group, epoch, Collections.emptySortedSet(), clock());
+    void onDnsPublished(String group, long epoch) {
+        arbiter.onDnsVerified(group, epoch, Collections.emptySortedSet(), clock());
         decide(group);
     }
 
-    private void confirm() {
-        Answering<SimAgent>.Round begun = answering.confirm(clock());
-        if (begun == null) {
+    private void startConfirmation() {
+        HeartbeatResponder<SimAgent>.ConfirmationRound newRound = responder.maybeStartRound(clock());
+        if (newRound == null) {
             return;
         }
-        round = begun;
-        roundNumber = ++readNumber;
-        after(ROUND_LIMIT, () -> {
-            if (round == begun) {
-                roundEnded(false);
+        round = newRound;
+        roundNumber = ++readSequence;
+        schedule(ROUND_TIMEOUT, () -> {
+            if (round == newRound) {
+                finishRound(false);
             }
         });
         replicate();
     }
 
-    private void confirmed() {
-        int have = 1;
+    private void checkConfirmation() {
+        int acks = 1;
         for (SimMaster other : world.masters) {
-            if (other != this && readSeen.getOrDefault(other.name, 0L) >= roundNumber) {
-                have++;
+            if (other != this && ackedReads.getOrDefault(other.name, 0L) >= roundNumber) {
+                acks++;
             }
         }
-        if (have > world.masters.size() / 2) {
-            roundEnded(true);
+        if (acks > world.masters.size() / 2) {
+            finishRound(true);
         }
     }
 
-    private void roundEnded(boolean leads) {
-        Answering<SimAgent>.Round over = round;
-        if (over != null) {
+    private void finishRound(boolean confirmed) {
+        HeartbeatResponder<SimAgent>.ConfirmationRound finished = round;
+        if (finished != null) {
             round = null;
-            answering.ended(over, leads);
-            sendAnswers();
-            confirm();
+            responder.onRoundEnded(finished, confirmed);
+            sendResponses();
+            startConfirmation();
         }
     }
 
-    private void sendAnswers() {
-        for (Answering.Reply<SimAgent> reply : answering.takeAnswers()) {
+    private void sendResponses() {
+        for (HeartbeatResponder.Reply<SimAgent> reply : responder.takeResponses()) {
             SimServer server = reply.path().server;
-            Goal sent = reply.answer().goal();
-            Goal found = arbiter.goal(server.group.name, server.name);
+            Goal sent = reply.respond().goal();
+            Goal desired = arbiter.goal(server.group.name, server.name);
             // Whom a replica tries out may be told a tick late.
-            if (found != null && !found.withOthers(sent.others()).equals(sent)) {
-                throw new Truth.Violation("2 an answer says what is wanted now", "sent " + sent + ", wanted " + found);
+            if (desired != null
+                    && !desired.withOtherMembers(sent.otherMembers()).equals(sent)) {
+                throw new InvariantChecker.Violation(
+                        "2 an answer says what is wanted now", "sent " + sent + ", wanted " + desired);
             }
-            world.answer(this, reply.path(), reply.answer());
+            world.sendResponse(this, reply.path(), reply.respond());
         }
     }
 
     /** Carries out an operator's command. */
-    Outcome command(Command command) {
-        Outcome outcome = arbiter.command(command, clock(), world.wallMillis());
-        Entry entry = outcome.entry();
+    CommandOutcome command(Command command) {
+        CommandOutcome outcome = arbiter.submitCommand(command, clock(), world.timestampMillis());
+        LogEntry entry = outcome.entry();
         if (entry != null) {
             propose(entry);
         }

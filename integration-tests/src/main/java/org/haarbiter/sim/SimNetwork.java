@@ -17,37 +17,38 @@ final class SimNetwork {
         /** True if the receiver has hung up: nothing arrives any more. */
         boolean closed;
 
-        private long lastAt;
+        private long lastDeliveryNanos;
     }
 
-    private record Stalled(Stream stream, Runnable delivery) {}
+    private record StalledMessage(Stream stream, Runnable delivery) {}
 
     private static final class Link {
         boolean cut;
         boolean resets;
-        long slowNanos;
+        long extraDelayNanos;
         Stream connection = new Stream();
-        final List<Stalled> stalled = new ArrayList<>();
+        final List<StalledMessage> stalled = new ArrayList<>();
     }
 
-    private final Timeline timeline;
-    private final Chance chance;
+    private final EventQueue eventQueue;
+    private final SeededRandom random;
     private final TreeMap<String, Link> links = new TreeMap<>();
 
     /** The links by sender and receiver, for quick lookup. No code iterates over these maps. */
-    private final Map<String, Map<String, Link>> byEnds = new HashMap<>();
+    private final Map<String, Map<String, Link>> linksByHost = new HashMap<>();
 
-    SimNetwork(Timeline timeline, Chance chance) {
-        this.timeline = timeline;
-        this.chance = chance;
+    SimNetwork(EventQueue eventQueue, SeededRandom random) {
+        this.eventQueue = eventQueue;
+        this.random = random;
     }
 
     private Link link(String from, String to) {
-        return byEnds.computeIfAbsent(from, f -> new HashMap<>())
+        return linksByHost
+                .computeIfAbsent(from, f -> new HashMap<>())
                 .computeIfAbsent(to, t -> links.computeIfAbsent(from + ">" + t, k -> new Link()));
     }
 
-    boolean cut(String from, String to) {
+    boolean isCut(String from, String to) {
         return link(from, to).cut;
     }
 
@@ -65,8 +66,8 @@ final class SimNetwork {
         link.resets = resets;
     }
 
-    void slow(String from, String to, long nanos) {
-        link(from, to).slowNanos = nanos;
+    void setDelay(String from, String to, long nanos) {
+        link(from, to).extraDelayNanos = nanos;
     }
 
     void heal() {
@@ -78,64 +79,64 @@ final class SimNetwork {
     }
 
     private void heal(Link link) {
-        link.slowNanos = 0;
+        link.extraDelayNanos = 0;
         if (!link.cut) {
             return;
         }
         link.cut = false;
-        List<Stalled> late = List.copyOf(link.stalled);
+        List<StalledMessage> pending = List.copyOf(link.stalled);
         link.stalled.clear();
-        for (Stalled next : late) {
-            if (!next.stream().broken) {
-                carry(link, next.stream(), next.delivery());
+        for (StalledMessage message : pending) {
+            if (!message.stream().broken) {
+                deliver(link, message.stream(), message.delivery());
             }
         }
     }
 
     private long delay(Link link) {
-        long base = 100_000L + chance.below(400_000);
-        return base + link.slowNanos + (chance.below(200) == 0 ? chance.millis(5, 60) : 0);
+        long base = 100_000L + random.nextInt(400_000);
+        return base + link.extraDelayNanos + (random.nextInt(200) == 0 ? random.millis(5, 60) : 0);
     }
 
     /** Sends a message that may be lost, duplicated, or overtaken. */
-    void datagram(String from, String to, Runnable delivery) {
+    void sendDatagram(String from, String to, Runnable delivery) {
         Link link = link(from, to);
-        if (link.cut || chance.below(500) == 0) {
+        if (link.cut || random.nextInt(500) == 0) {
             return;
         }
-        timeline.after(delay(link), delivery);
-        if (chance.below(300) == 0) {
-            timeline.after(delay(link) + chance.millis(0, 100), delivery);
+        eventQueue.schedule(delay(link), delivery);
+        if (random.nextInt(300) == 0) {
+            eventQueue.schedule(delay(link) + random.millis(0, 100), delivery);
         }
     }
 
     /** Sends a message on the one connection between two hosts. A broken connection is made again if the link isn't cut. */
-    void connected(String from, String to, Runnable delivery) {
+    void send(String from, String to, Runnable delivery) {
         Link link = link(from, to);
         if (link.connection.broken && !link.cut) {
             link.connection = new Stream();
         }
-        stream(from, to, link.connection, delivery);
+        sendOnStream(from, to, link.connection, delivery);
     }
 
-    void stream(String from, String to, Stream stream, Runnable delivery) {
+    void sendOnStream(String from, String to, Stream stream, Runnable delivery) {
         if (stream.broken) {
             return;
         }
         Link link = link(from, to);
         if (!link.cut) {
-            carry(link, stream, delivery);
+            deliver(link, stream, delivery);
         } else if (link.resets) {
             stream.broken = true;
         } else {
-            link.stalled.add(new Stalled(stream, delivery));
+            link.stalled.add(new StalledMessage(stream, delivery));
         }
     }
 
-    private void carry(Link link, Stream stream, Runnable delivery) {
-        long at = Math.max(timeline.now() + delay(link), stream.lastAt);
-        stream.lastAt = at;
-        timeline.after(at - timeline.now(), () -> {
+    private void deliver(Link link, Stream stream, Runnable delivery) {
+        long deliveryNanos = Math.max(eventQueue.now() + delay(link), stream.lastDeliveryNanos);
+        stream.lastDeliveryNanos = deliveryNanos;
+        eventQueue.schedule(deliveryNanos - eventQueue.now(), () -> {
             if (!stream.closed) {
                 delivery.run();
             }

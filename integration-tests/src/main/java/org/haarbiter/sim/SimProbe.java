@@ -3,44 +3,44 @@ package org.haarbiter.sim;
 import java.util.Objects;
 import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.probe.Question;
-import org.haarbiter.agent.engine.probe.Unanswered;
-import org.haarbiter.agent.engine.probe.Watched;
+import org.haarbiter.agent.engine.probe.ProbeException;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.sim.ProbeFaults.Fault;
 import org.haarbiter.sim.ProbeFaults.Kind;
-import org.haarbiter.words.Acknowledgements;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.ReplicationStatus;
-import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One agent process's probe of its simulated server. The shipped {@link Watched} keeps the request outstanding, repeats old values, marks
+ * One agent process's probe of its simulated server. The shipped {@link ServerMonitor} keeps the request outstanding, repeats old values, marks
  * late responses and decides when the server is hung. This class replaces the engine's connection.
  *
  * <p>A Redis probe is one request. A SQL probe is two: the first returns whether the server is writable and its applied position; the
  * second is sent when the first response is read, and returns the replication state. If the second fails, the response is partial, and
  * carries the replication state that was read last.
  */
-final class SimProbe implements Question<WatchedProcess> {
-    private static final int HUNG_MILLIS = 150;
-    private static final int BUSY_MILLIS = 2_500;
+final class SimProbe implements ServerProbe<WatchedProcess> {
+    private static final int PROBE_TIMEOUT_MILLIS = 150;
+    private static final int BUSY_TIMEOUT_MILLIS = 2_500;
 
     /** As in the agent, a probe waits until an idle server would count as hung. The extra millisecond covers clock rounding. */
-    private static final long TIMEOUT_NANOS = (HUNG_MILLIS + 1) * 1_000_000L;
+    private static final long TIMEOUT_NANOS = (PROBE_TIMEOUT_MILLIS + 1) * 1_000_000L;
 
     private final SimAgent agent;
     private final SimServer server;
     private final World world;
-    private final Chance chance;
-    private final Watched<WatchedProcess> watched;
+    private final SeededRandom random;
+    private final ServerMonitor<WatchedProcess> monitor;
 
     /** The request that was sent and whose response was not read yet. */
     private @Nullable Request outstanding;
 
     /** Ends the probe that is waiting for a response. */
-    private @Nullable Runnable waiting;
+    private @Nullable Runnable pendingCompletion;
 
     /** The newest observation of this server process that included the replication state. */
     private @Nullable Observation lastComplete;
@@ -51,13 +51,13 @@ final class SimProbe implements Question<WatchedProcess> {
     }
 
     /** One life of the server. It always uses CPU time unless it is frozen, so a slow server counts as busy. */
-    private final class ServerRun implements WatchedProcess {
-        private final int life = server.life();
+    private final class ServerProcess implements WatchedProcess {
+        private final int incarnation = server.incarnation();
         private final String instance = server.instance();
 
         @Override
         public int pid() {
-            return life;
+            return incarnation;
         }
 
         @Override
@@ -66,80 +66,83 @@ final class SimProbe implements Question<WatchedProcess> {
         }
 
         @Override
-        public @Nullable String end() {
-            return server.life() == life ? null : "it has exited";
+        public @Nullable String exitReason() {
+            return server.incarnation() == incarnation ? null : "it has exited";
         }
 
         @Override
-        public @Nullable String look() {
-            return end();
+        public @Nullable String pollExit() {
+            return exitReason();
         }
 
         @Override
-        public boolean stopped() {
-            return server.frozen();
+        public boolean isStopped() {
+            return server.isFrozen();
         }
 
         @Override
-        public long processorMillis() {
+        public long cpuMillis() {
             return agent.clock() / 1_000_000;
         }
     }
 
-    SimProbe(SimAgent agent, World world, Chance chance) {
+    SimProbe(SimAgent agent, World world, SeededRandom random) {
         this.agent = agent;
         this.server = agent.server;
         this.world = world;
-        this.chance = chance;
-        this.watched = new Watched<>(server.address, this, HUNG_MILLIS, BUSY_MILLIS, agent::clock);
+        this.random = random;
+        this.monitor =
+                new ServerMonitor<>(server.address, this, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, agent::clock);
     }
 
     /**
-     * Runs one probe, and passes its result on in a later event. Nothing can block in virtual time, so {@link Watched} is called once to
+     * Runs one probe, and passes its result on in a later event. Nothing can block in virtual time, so {@link ServerMonitor} is called once to
      * send the request, and again when the response arrives or the probe times out.
      */
-    void observe(Consumer<Observation> result) {
-        long began = agent.clock();
-        Observation immediate = watched.observe(began);
+    void observe(Consumer<Observation> callback) {
+        long startNanos = agent.clock();
+        Observation immediate = monitor.observe(startNanos);
         if (outstanding == null) {
-            deliver(immediate, 0, result);
+            deliver(immediate, 0, callback);
             return;
         }
-        Runnable end = () -> {
-            waiting = null;
-            deliver(watched.observe(agent.clock()), agent.clock() - began, result);
+        Runnable completion = () -> {
+            pendingCompletion = null;
+            deliver(monitor.observe(agent.clock()), agent.clock() - startNanos, callback);
         };
-        waiting = end;
-        agent.after(TIMEOUT_NANOS, () -> {
-            if (waiting == end) {
-                end.run();
+        pendingCompletion = completion;
+        agent.schedule(TIMEOUT_NANOS, () -> {
+            if (pendingCompletion == completion) {
+                completion.run();
             }
         });
     }
 
-    private void deliver(Observation seen, long waitedNanos, Consumer<Observation> result) {
+    private void deliver(Observation observation, long waitedNanos, Consumer<Observation> callback) {
         // Watched measured the lateness from its second call, but the core measures it from the start of the probe.
-        long lateNanos = seen.answered() ? Math.max(0, seen.lateNanos() - waitedNanos) : seen.lateNanos();
-        if (!seen.answered()) {
+        long lateNanos =
+                observation.responded() ? Math.max(0, observation.ageNanos() - waitedNanos) : observation.ageNanos();
+        if (!observation.responded()) {
             world.count("probe-unanswered");
         } else if (lateNanos > 0) {
             world.count("probe-late");
         }
         // The rebuild marker is on the agent's disk, so it is current even if the response is not.
-        Observation marked = combine(seen, seen, seen.told()).late(lateNanos);
-        agent.after(chance.percent(10) ? chance.millis(5, 120) : chance.millis(0, 3), () -> result.accept(marked));
+        Observation marked =
+                combine(observation, observation, observation.fullResponse()).withAge(lateNanos);
+        agent.schedule(random.percent(10) ? random.millis(5, 120) : random.millis(0, 3), () -> callback.accept(marked));
     }
 
     /** The observation that a command reads on its own connection; null if the next probe has to supply it. */
     @Nullable
     Observation observeInCommand() {
-        Observation before = watched.lastRunning(server.instance());
+        Observation previous = monitor.lastRunning(server.instance());
         // The engine contract lets any command return no observation. That matters most while responses are partial.
-        if (before == null || ((has(Kind.PARTIAL) || has(Kind.CONNECTION_LIMIT)) && chance.percent(60))) {
+        if (previous == null || ((hasFault(Kind.PARTIAL) || hasFault(Kind.CONNECTION_LIMIT)) && random.percent(60))) {
             return null;
         }
-        lastComplete = server.look();
-        return inState(lastComplete, before.state());
+        lastComplete = server.probe();
+        return inState(lastComplete, previous.state());
     }
 
     @Override
@@ -148,16 +151,16 @@ final class SimProbe implements Question<WatchedProcess> {
     }
 
     @Override
-    public void connect(long deadlineNanos) throws Unanswered {
-        if (server.up() && !watched.alive()) {
-            watched.attach(new ServerRun());
+    public void connect(long deadlineNanos) throws ProbeException {
+        if (server.isUp() && !monitor.isAlive()) {
+            monitor.attach(new ServerProcess());
             lastComplete = null;
         }
-        if (!server.up() || server.starting) {
-            throw Unanswered.absent("connection refused");
+        if (!server.isUp() || server.starting) {
+            throw ProbeException.notListening("connection refused");
         }
-        if (redis() && has(Kind.CONNECTION_LIMIT)) {
-            throw Unanswered.loginRefused(ServerState.REFUSING, "too many connections");
+        if (isRedis() && hasFault(Kind.CONNECTION_LIMIT)) {
+            throw ProbeException.loginRejected(ServerState.REFUSING, "too many connections");
         }
     }
 
@@ -167,42 +170,46 @@ final class SimProbe implements Question<WatchedProcess> {
         outstanding = request;
         long delay = responseDelay();
         // A slow server may be slow before it reads its state, or after.
-        long before = chance.percent(30) ? delay : 0;
-        int agentLife = agent.life();
-        server.after(chance.millis(0, 2) + before, () -> {
-            Observation response = server.look();
-            world.timeline.after(delay - before, () -> agent.arrive(agentLife, () -> received(request, response)));
+        long readDelay = random.percent(30) ? delay : 0;
+        int agentIncarnation = agent.incarnation();
+        server.schedule(random.millis(0, 2) + readDelay, () -> {
+            Observation response = server.probe();
+            world.eventQueue.schedule(
+                    delay - readDelay, () -> agent.deliver(agentIncarnation, () -> onResponse(request, response)));
         });
     }
 
     private long responseDelay() {
         Fault fault = server.probeFault;
-        if (fault != null && has(Kind.STALLED)) {
-            return fault.endNanos() - world.timeline.now();
+        if (fault != null && hasFault(Kind.STALLED)) {
+            return fault.endNanos() - world.eventQueue.now();
         }
-        return has(Kind.SLOW) ? chance.millis(80, 500) : 0;
+        return hasFault(Kind.SLOW) ? random.millis(80, 500) : 0;
     }
 
-    private void received(Request request, Observation response) {
+    private void onResponse(Request request, Observation response) {
         request.response = response;
-        if (outstanding == request && waiting != null) {
-            waiting.run();
+        if (outstanding == request && pendingCompletion != null) {
+            pendingCompletion.run();
         }
     }
 
     @Override
-    public Observation read(long deadlineNanos) throws Unanswered {
+    public Observation read(long deadlineNanos) throws ProbeException {
         Observation response = Objects.requireNonNull(outstanding).response;
         if (response == null) {
-            throw Unanswered.silent("no response yet");
+            throw ProbeException.timeout("no response yet");
         }
         outstanding = null;
-        if (redis()) {
+        if (isRedis()) {
             return response;
         }
-        boolean rejected = has(Kind.CONNECTION_LIMIT);
-        if (server.answers() && !rejected && !has(Kind.PARTIAL) && !(has(Kind.SLOW) && chance.percent(30))) {
-            lastComplete = server.look();
+        boolean rejected = hasFault(Kind.CONNECTION_LIMIT);
+        if (server.isResponsive()
+                && !rejected
+                && !hasFault(Kind.PARTIAL)
+                && !(hasFault(Kind.SLOW) && random.percent(30))) {
+            lastComplete = server.probe();
             return combine(response, lastComplete, true);
         }
         world.count("probe-partial");
@@ -216,7 +223,7 @@ final class SimProbe implements Question<WatchedProcess> {
         return new Observation(
                 response.server(),
                 new ReplicationStatus(null, false, false, response.applied(), response.applied(), -1, -1),
-                new Acknowledgements(-1, 0, -1),
+                new AckStatus(-1, 0, -1),
                 false,
                 response.problems());
     }
@@ -232,46 +239,47 @@ final class SimProbe implements Question<WatchedProcess> {
                         second.received(),
                         first.applied(),
                         second.lagMillis(),
-                        second.sourceHeardMillis()),
-                second.acknowledgements(),
-                second.acknowledging(),
+                        second.sourceLastSeenMillis()),
+                second.ackStatus(),
+                second.sendsAcks(),
                 first.problems(),
                 server.rebuilding,
                 first.priority(),
                 null,
-                first.fitness(),
+                first.eligibility(),
                 complete,
-                first.restartDrops(),
+                first.dropsUnappliedOnRestart(),
                 0);
     }
 
-    private static Observation inState(Observation seen, ServerState state) {
-        return seen.inState(state, "", seen.sourceHeardMillis())
-                .toldByServer(seen.told())
-                .late(0);
+    private static Observation inState(Observation observation, ServerState state) {
+        return observation
+                .withState(state, "", observation.sourceLastSeenMillis())
+                .withFullResponse(observation.fullResponse())
+                .withAge(0);
     }
 
-    private boolean has(Kind kind) {
+    private boolean hasFault(Kind kind) {
         Fault fault = server.probeFault;
-        return fault != null && fault.kind() == kind && world.timeline.now() < fault.endNanos() && !world.calm;
+        return fault != null && fault.kind() == kind && world.eventQueue.now() < fault.endNanos() && !world.healed;
     }
 
-    private boolean redis() {
+    private boolean isRedis() {
         return server.group.kind == PositionKind.REPLICATION_OFFSET;
     }
 
     @Override
-    public void drop() {
+    public void disconnect() {
         outstanding = null;
     }
 
     @Override
-    public void recheck() {
+    public void recheckProcess() {
         // The simulated server reports its own exit to the agent.
     }
 
     @Override
-    public long sourceHeardMillis(Observation last) {
+    public long sourceLastSeenMillis(Observation last) {
         return -1;
     }
 }

@@ -5,69 +5,69 @@ import java.util.ArrayDeque;
 /** A simulated process: it runs, may freeze, ends, and has a clock of its own speed. */
 class SimProcess {
     final String name;
-    final Timeline timeline;
-    private final double rate;
-    private final long offset;
-    private final ArrayDeque<Runnable> held = new ArrayDeque<>();
-    private int life;
+    final EventQueue eventQueue;
+    private final double clockRate;
+    private final long clockOffset;
+    private final ArrayDeque<Runnable> deferred = new ArrayDeque<>();
+    private int incarnation;
     private boolean up;
     private boolean frozen;
 
-    SimProcess(String name, Timeline timeline, Chance chance) {
+    SimProcess(String name, EventQueue eventQueue, SeededRandom random) {
         this.name = name;
-        this.timeline = timeline;
+        this.eventQueue = eventQueue;
         // Two such clocks differ by less than the 10 per mille that the rules allow for.
-        this.rate = 1.0 + (chance.below(9) - 4) / 1_000.0;
-        this.offset = 1_000_000_000L * chance.below(1_000);
+        this.clockRate = 1.0 + (random.nextInt(9) - 4) / 1_000.0;
+        this.clockOffset = 1_000_000_000L * random.nextInt(1_000);
     }
 
     final long clock() {
-        return offset + (long) (timeline.now() * rate);
+        return clockOffset + (long) (eventQueue.now() * clockRate);
     }
 
-    final boolean up() {
+    final boolean isUp() {
         return up;
     }
 
-    final boolean frozen() {
+    final boolean isFrozen() {
         return frozen;
     }
 
-    final int life() {
-        return life;
+    final int incarnation() {
+        return incarnation;
     }
 
-    final void begin() {
+    final void markStarted() {
         up = true;
-        life++;
+        incarnation++;
     }
 
-    final void end() {
+    final void markExited() {
         up = false;
         frozen = false;
-        life++;
-        held.clear();
+        incarnation++;
+        deferred.clear();
     }
 
     /**
      * Runs an action now if the process is still in the given life. The action runs later if the process is frozen, and never if the
      * process has ended.
      */
-    final void arrive(int inLife, Runnable what) {
-        if (!up || inLife != life) {
+    final void deliver(int expectedIncarnation, Runnable action) {
+        if (!up || expectedIncarnation != incarnation) {
             return;
         }
         if (frozen) {
-            held.add(() -> arrive(inLife, what));
+            deferred.add(() -> deliver(expectedIncarnation, action));
         } else {
-            what.run();
+            action.run();
         }
     }
 
     /** Runs an action after the given time on this process's own clock. */
-    final void after(long nanos, Runnable what) {
-        int inLife = life;
-        timeline.after((long) (nanos / rate), () -> arrive(inLife, what));
+    final void schedule(long nanos, Runnable action) {
+        int expectedIncarnation = incarnation;
+        eventQueue.schedule((long) (nanos / clockRate), () -> deliver(expectedIncarnation, action));
     }
 
     final void freeze() {
@@ -79,9 +79,9 @@ class SimProcess {
             return;
         }
         frozen = false;
-        int waiting = held.size();
-        for (int i = 0; i < waiting && !frozen; i++) {
-            Runnable next = held.poll();
+        int pending = deferred.size();
+        for (int i = 0; i < pending && !frozen; i++) {
+            Runnable next = deferred.poll();
             if (next == null) {
                 break;
             }

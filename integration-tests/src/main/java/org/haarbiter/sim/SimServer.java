@@ -12,19 +12,19 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.words.Acknowledgements;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Fitness;
-import org.haarbiter.words.Position;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.PriorPosition;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ReplicaConnections;
-import org.haarbiter.words.ReplicationStatus;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.ServerStatus;
-import org.haarbiter.words.Unreached;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,25 +38,25 @@ final class SimServer extends SimProcess {
     private static final int ORIGIN_SHIFT = 40;
 
     /** One replica's connection, seen from both sides. */
-    private final class Dump {
+    private final class BinlogDump {
         final SimServer replica;
-        final SimNetwork.Stream down = new SimNetwork.Stream();
-        final SimNetwork.Stream back = new SimNetwork.Stream();
-        final int sourceLife = life();
-        final int replicaLife;
-        final boolean acknowledges;
+        final SimNetwork.Stream toReplica = new SimNetwork.Stream();
+        final SimNetwork.Stream toSource = new SimNetwork.Stream();
+        final int sourceIncarnation = incarnation();
+        final int replicaIncarnation;
+        final boolean semiSync;
         final int history = SimServer.this.history;
 
         /** True if the replica has no common history, and a full copy is on its way. */
-        boolean copying;
+        boolean resyncing;
 
-        int sent;
-        int acknowledged;
+        int sentIndex;
+        int ackedIndex;
 
-        Dump(SimServer replica) {
+        BinlogDump(SimServer replica) {
             this.replica = replica;
-            this.replicaLife = replica.life();
-            this.acknowledges = replica.acknowledges;
+            this.replicaIncarnation = replica.incarnation();
+            this.semiSync = replica.semiSync;
         }
 
         SimServer source() {
@@ -64,68 +64,68 @@ final class SimServer extends SimProcess {
         }
     }
 
-    private record Waiting(long transaction, int index, long since) {}
+    private record PendingCommit(long transaction, int index, long sinceNanos) {}
 
     final SimGroup group;
     final int number;
-    final Endpoint address;
+    final HostPort address;
     private final SimNetwork network;
-    private final Chance chance;
+    private final SeededRandom random;
     private final String serverId;
 
     private final List<Long> log = new ArrayList<>();
-    private final ArrayDeque<Long> relay = new ArrayDeque<>();
-    private final BitSet[] holds;
+    private final ArrayDeque<Long> relayLog = new ArrayDeque<>();
+    private final BitSet[] stored;
     private final BitSet[] visible;
     private final BitSet[] applied;
     /** The newest transaction of each origin in the server's log, as a MariaDB server keeps it. */
-    private final int[] logged;
+    private final int[] lastLogged;
 
-    private long lastHeld;
-    private final ArrayDeque<Waiting> waiting = new ArrayDeque<>();
+    private long lastStored;
+    private final ArrayDeque<PendingCommit> pendingCommits = new ArrayDeque<>();
     private long committedAt;
-    private boolean clientsThere;
+    private boolean clientsConnected;
 
     private int starts;
     boolean starting;
 
     /** True if the server's agent froze or ended, nothing else fenced the server, and it wasn't fenced since. */
-    boolean unguarded;
+    boolean unsupervised;
 
     /** True if somebody made the server's commits wait for no replica, and the arbiter hasn't put that back. */
-    boolean meddled;
+    boolean semiSyncTampered;
 
     boolean writable;
-    int required;
+    int requiredAcks;
 
     /** The lowest number of required acks that was set or requested since writes were enabled. */
-    int lowestRequired;
+    int minRequiredAcks;
 
-    private boolean acknowledges;
-    private @Nullable Endpoint source;
-    private boolean input;
-    private @Nullable Dump dump;
+    private boolean semiSync;
+    private @Nullable HostPort source;
+    private boolean receiverEnabled;
+    private @Nullable BinlogDump dump;
     private long attempt;
-    private final List<Dump> dumps = new ArrayList<>();
-    private long sourceHeardAt = Long.MIN_VALUE;
+    private final List<BinlogDump> dumps = new ArrayList<>();
+    private long sourceLastSeenNanos = Long.MIN_VALUE;
     private boolean applying;
 
     /** For Redis: the server's current history. The next fields hold the previous history and where it ended; 0 for none. */
     private int history;
 
-    private int olderHistory;
-    private int olderEnd;
+    private int previousHistory;
+    private int previousHistoryEnd;
 
     /** For Redis: true if the server was ordered to follow no source, rather than following a source that isn't there. */
     private boolean master;
 
     /** For Redis: true if the server's data belongs to its source's history. */
-    private boolean copied;
+    private boolean synced;
 
     private int written;
 
     /** For Redis: true if a restart has lost some of the server's data, and no other server's data has replaced the rest. */
-    boolean shortened;
+    boolean truncated;
 
     /** For Redis: true if the server was restarted, and nobody knows how its data compares with the other servers' data. */
     boolean restarted;
@@ -142,19 +142,19 @@ final class SimServer extends SimProcess {
     /** True from a restore until the server replicates or takes writes. */
     boolean restored;
 
-    private boolean followedSinceStart;
+    private boolean replicatedSinceStart;
 
     /** For Redis: true if the server has followed a source or taken writes since its start, so that only the next restart counts. */
     private boolean caughtUp = true;
 
     /** For MySQL: true if {@code relay_log_recovery} is on, as on many servers. */
-    boolean restartDrops;
+    boolean relayLogRecovery;
 
     /** For MySQL: true if the server is offline, which cuts off clients and replicas. */
     private boolean offline;
 
     /** True if the source has said that its history and this server's have parted. An operator sees that as a replication error. */
-    boolean parted;
+    boolean diverged;
 
     /** True while a copy of another server's data replaces this server's data. The flag is on the agent's disk. */
     boolean rebuilding;
@@ -165,12 +165,12 @@ final class SimServer extends SimProcess {
     boolean brokenApplier;
 
     /** The transactions that were written on this server while it was a replica. No client of the group was promised them. */
-    private final BitSet own = new BitSet();
+    private final BitSet errant = new BitSet();
 
-    private OutsiderFaults.@Nullable Outsider outsider;
+    private ExternalReplicaFaults.@Nullable ExternalReplica externalReplica;
 
-    /** The length of the log that {@link #outsider} has acknowledged. */
-    private int outsiderAcknowledged;
+    /** The length of the log that {@link #externalReplica} has acknowledged. */
+    private int externalAckedIndex;
 
     private @Nullable Observation lastRunning;
 
@@ -178,33 +178,33 @@ final class SimServer extends SimProcess {
     ProbeFaults.@Nullable Fault probeFault;
 
     @Nullable
-    Consumer<String> deathWatch;
+    Consumer<String> exitListener;
 
     SimServer(
             String name,
             int number,
             int servers,
             SimGroup group,
-            Timeline timeline,
+            EventQueue eventQueue,
             SimNetwork network,
-            Chance chance) {
-        super(name, timeline, chance);
+            SeededRandom random) {
+        super(name, eventQueue, random);
         this.group = group;
         this.number = number;
         this.network = network;
-        this.chance = chance;
-        this.restartDrops = group.kind == PositionKind.MYSQL_GTID
-                && chance.split("relay_log_recovery").percent(20);
-        this.address = new Endpoint(name, 3306);
+        this.random = random;
+        this.relayLogRecovery = group.kind == PositionKind.MYSQL_GTID
+                && random.split("relay_log_recovery").percent(20);
+        this.address = new HostPort(name, 3306);
         // The masters match this ID with the origins in a position, to tell errant transactions from acknowledged ones.
         this.serverId = group.kind == PositionKind.MARIADB_GTID ? Integer.toString(number) : group.uuids[number];
-        this.holds = sets(servers);
-        this.visible = sets(servers);
-        this.applied = sets(servers);
-        this.logged = new int[servers + 1];
+        this.stored = newBitSets(servers);
+        this.visible = newBitSets(servers);
+        this.applied = newBitSets(servers);
+        this.lastLogged = new int[servers + 1];
     }
 
-    private static BitSet[] sets(int servers) {
+    private static BitSet[] newBitSets(int servers) {
         BitSet[] sets = new BitSet[servers + 1];
         for (int i = 0; i < sets.length; i++) {
             sets[i] = new BitSet();
@@ -212,11 +212,11 @@ final class SimServer extends SimProcess {
         return sets;
     }
 
-    private boolean mysql() {
+    private boolean isMysql() {
         return group.kind == PositionKind.MYSQL_GTID;
     }
 
-    private boolean redis() {
+    private boolean isRedis() {
         return group.kind == PositionKind.REPLICATION_OFFSET;
     }
 
@@ -228,7 +228,7 @@ final class SimServer extends SimProcess {
         return (int) transaction;
     }
 
-    static String text(long transaction) {
+    static String format(long transaction) {
         return origin(transaction) + ":" + sequence(transaction);
     }
 
@@ -236,29 +236,29 @@ final class SimServer extends SimProcess {
         return name + "#" + starts;
     }
 
-    boolean holds(long transaction) {
-        return holds[origin(transaction)].get(sequence(transaction));
+    boolean contains(long transaction) {
+        return stored[origin(transaction)].get(sequence(transaction));
     }
 
     /** A transaction that this server has and the other lacks; 0 where there is none. */
-    long beyond(SimServer other) {
-        return beyond(other, false);
+    long firstMissingFrom(SimServer other) {
+        return firstMissingFrom(other, false);
     }
 
     /** A transaction that this server has and the other lacks, apart from those written on a replica; 0 if there is none. */
-    long promisedBeyond(SimServer other) {
-        return beyond(other, true);
+    long firstClientWriteMissingFrom(SimServer other) {
+        return firstMissingFrom(other, true);
     }
 
-    private long beyond(SimServer other, boolean promisedOnly) {
-        for (int i = 0; i < holds.length; i++) {
-            BitSet rest = (BitSet) holds[i].clone();
-            rest.andNot(other.holds[i]);
-            if (promisedOnly && i > 0) {
-                rest.andNot(group.servers.get(i - 1).own);
+    private long firstMissingFrom(SimServer other, boolean clientWritesOnly) {
+        for (int i = 0; i < stored.length; i++) {
+            BitSet missing = (BitSet) stored[i].clone();
+            missing.andNot(other.stored[i]);
+            if (clientWritesOnly && i > 0) {
+                missing.andNot(group.servers.get(i - 1).errant);
             }
-            if (!rest.isEmpty()) {
-                return ((long) i << ORIGIN_SHIFT) | rest.nextSetBit(0);
+            if (!missing.isEmpty()) {
+                return ((long) i << ORIGIN_SHIFT) | missing.nextSetBit(0);
             }
         }
         return 0;
@@ -267,36 +267,36 @@ final class SimServer extends SimProcess {
     // ---- processes
 
     void boot(long recoveryNanos) {
-        begin();
+        markStarted();
         starts++;
         starting = true;
-        unguarded = false;
-        unmeddled();
+        unsupervised = false;
+        clearTampering();
         writable = false;
-        required = 0;
-        acknowledges = false;
-        input = false;
-        offline = mysql();
+        requiredAcks = 0;
+        semiSync = false;
+        receiverEnabled = false;
+        offline = isMysql();
         lastRunning = null;
         recover();
-        after(recoveryNanos, () -> {
+        schedule(recoveryNanos, () -> {
             starting = false;
             housekeeping();
         });
     }
 
     private void recover() {
-        if (redis()) {
+        if (isRedis()) {
             recoverRedis();
             return;
         }
-        if (mysql()) {
-            if (restartDrops && source != null && !relay.isEmpty()) {
-                relay.forEach(t -> {
-                    holds[origin(t)].clear(sequence(t));
+        if (isMysql()) {
+            if (relayLogRecovery && source != null && !relayLog.isEmpty()) {
+                relayLog.forEach(t -> {
+                    stored[origin(t)].clear(sequence(t));
                     visible[origin(t)].clear(sequence(t));
                 });
-                relay.clear();
+                relayLog.clear();
                 group.world.count("relay-log-dropped");
             }
             log.forEach(t -> {
@@ -309,26 +309,26 @@ final class SimServer extends SimProcess {
         // What was received is there until it follows somebody; a relay log that can't be read to its end is worth
         // nothing. The unacknowledged end of an old primary's log is gone, and some more.
         // Not what it had when it opened: preparing its first own write has flushed that.
-        boolean readable = (lostMillis == 0 || followedSinceStart) && source != null && chance.below(5) > 0;
+        boolean readable = (lostMillis == 0 || replicatedSinceStart) && source != null && random.nextInt(5) > 0;
         lostMillis = readable ? 0 : -1;
-        followedSinceStart = false;
+        replicatedSinceStart = false;
         if (!readable) {
-            relay.clear();
+            relayLog.clear();
         }
-        int cut = Math.min(
-                unacknowledgedAtCrash + (unacknowledgedAtCrash > 0 ? chance.below(4) : 0),
-                Math.max(0, log.size() - loggedAtOpening));
-        for (int i = 0; i < cut; i++) {
+        int truncatedCount = Math.min(
+                unacknowledgedAtCrash + (unacknowledgedAtCrash > 0 ? random.nextInt(4) : 0),
+                Math.max(0, log.size() - logLengthAtPromotion));
+        for (int i = 0; i < truncatedCount; i++) {
             log.remove(log.size() - 1);
         }
-        for (int i = 0; i < holds.length; i++) {
-            holds[i].clear();
+        for (int i = 0; i < stored.length; i++) {
+            stored[i].clear();
         }
-        log.forEach(t -> holds[origin(t)].set(sequence(t)));
-        relay.forEach(t -> holds[origin(t)].set(sequence(t)));
-        Arrays.fill(logged, 0);
-        log.forEach(this::logs);
-        lastHeld = !relay.isEmpty() ? relay.getLast() : log.isEmpty() ? 0 : log.get(log.size() - 1);
+        log.forEach(t -> stored[origin(t)].set(sequence(t)));
+        relayLog.forEach(t -> stored[origin(t)].set(sequence(t)));
+        Arrays.fill(lastLogged, 0);
+        log.forEach(this::recordLogged);
+        lastStored = !relayLog.isEmpty() ? relayLog.getLast() : log.isEmpty() ? 0 : log.get(log.size() - 1);
         applyLater();
     }
 
@@ -339,30 +339,31 @@ final class SimServer extends SimProcess {
     private void recoverRedis() {
         master = false;
         source = null;
-        int keeps = restoredFile ? 2 : chance.below(3);
+        int persistence = restoredFile ? 2 : random.nextInt(3);
         restoredFile = false;
-        if (keeps != 2) {
+        if (persistence != 2) {
             prior = PriorPosition.NONE;
         } else if (caughtUp || prior.equals(PriorPosition.NONE)) {
             prior = new PriorPosition(offset(), 0, false);
         }
-        lostMillis = keeps == 2 && (caughtUp || lostMillis == 0) && !prior.rolledBack() ? 0 : -1;
+        lostMillis = persistence == 2 && (caughtUp || lostMillis == 0) && !prior.rolledBack() ? 0 : -1;
         caughtUp = false;
-        int kept = keeps == 0 ? 0 : keeps == 1 ? Math.max(0, log.size() - chance.below(40)) : log.size();
+        int keptCount =
+                persistence == 0 ? 0 : persistence == 1 ? Math.max(0, log.size() - random.nextInt(40)) : log.size();
         restarted = !log.isEmpty();
-        shortened |= kept < log.size();
-        if (keeps == 1 && kept >= olderEnd) {
-            olderHistory = 0;
-        } else if (keeps == 1) {
-            history = olderHistory;
-            olderHistory = 0;
+        truncated |= keptCount < log.size();
+        if (persistence == 1 && keptCount >= previousHistoryEnd) {
+            previousHistory = 0;
+        } else if (persistence == 1) {
+            history = previousHistory;
+            previousHistory = 0;
         } else {
             history = group.nextHistory();
-            olderHistory = 0;
+            previousHistory = 0;
         }
-        olderEnd = 0;
-        keep(List.copyOf(log.subList(0, kept)));
-        if (kept == 0) {
+        previousHistoryEnd = 0;
+        replaceLog(List.copyOf(log.subList(0, keptCount)));
+        if (keptCount == 0) {
             group.world.count("came-back-empty");
         }
     }
@@ -374,26 +375,26 @@ final class SimServer extends SimProcess {
     /** The transactions that a restore to this log length would erase. */
     List<Long> erasedBy(int logLength) {
         List<Long> erased = new ArrayList<>(log.subList(logLength, log.size()));
-        erased.addAll(relay);
+        erased.addAll(relayLog);
         return erased;
     }
 
     /** True if a snapshot of this log length is a plain prefix of the server's present history, which is all that is modelled. */
     boolean canRestore(int logLength) {
-        return logLength > Math.max(1, olderEnd)
+        return logLength > Math.max(1, previousHistoryEnd)
                 && logLength < log.size()
-                && own.isEmpty()
+                && errant.isEmpty()
                 && !brokenApplier
                 && !rebuilding;
     }
 
     /** True if the position includes this transaction of the server's log. */
     boolean includes(Position position, long transaction) {
-        String text = redis()
+        String text = isRedis()
                 ? Integer.toHexString(history) + ":" + (log.indexOf(transaction) + 1)
-                : mysql()
+                : isMysql()
                         ? group.uuids[origin(transaction)] + ":" + sequence(transaction)
-                        : "0-" + text(transaction).replace(':', '-');
+                        : "0-" + format(transaction).replace(':', '-');
         return position.covers(group.kind.parse(text));
     }
 
@@ -404,10 +405,10 @@ final class SimServer extends SimProcess {
      */
     void restore(int logLength, boolean withAgentState) {
         String before = offset();
-        keep(List.copyOf(log.subList(0, logLength)));
+        replaceLog(List.copyOf(log.subList(0, logLength)));
         unacknowledgedAtCrash = 0;
         restored = true;
-        if (redis()) {
+        if (isRedis()) {
             restoredFile = true;
             prior = new PriorPosition(withAgentState ? offset() : before, 0, !withAgentState);
             caughtUp = false;
@@ -416,390 +417,403 @@ final class SimServer extends SimProcess {
     }
 
     /** What the agent of a clone sees: this server's present data in another, fenced process. */
-    Observation lookAtClone() {
+    Observation probeClone() {
         return new Observation(
                 new ServerStatus(ServerState.RUNNING, "", "clone-of-" + instance(), serverId, "1", false),
                 new ReplicationStatus(source, false, true, receivedText(), appliedText(), 0, -1),
-                new Acknowledgements(0, 0, 0),
+                new AckStatus(0, 0, 0),
                 false,
                 List.of(),
                 false,
-                Observation.USUAL_PRIORITY,
+                Observation.DEFAULT_PRIORITY,
                 null,
-                Fitness.UNKNOWN,
+                Eligibility.UNKNOWN,
                 true,
                 false,
                 0);
     }
 
-    private void keep(List<Long> all) {
-        forget();
-        log.addAll(all);
-        log.forEach(t -> holds[origin(t)].set(sequence(t)));
+    private void replaceLog(List<Long> transactions) {
+        clearData();
+        log.addAll(transactions);
+        log.forEach(t -> stored[origin(t)].set(sequence(t)));
     }
 
     private int unacknowledgedAtCrash;
 
     /** The length of the server's log when the server last opened. */
-    private int loggedAtOpening;
+    private int logLengthAtPromotion;
 
     /** Ends the server's process. The kernel still delivers what the process had sent. */
-    void crash(String evidence) {
-        if (!up()) {
+    void crash(String reason) {
+        if (!isUp()) {
             return;
         }
-        group.world.timeline.note("server " + name + " ended: " + evidence);
-        String ended = instance();
-        unacknowledgedAtCrash = waiting.size();
-        clientsThere = false;
-        waiting.clear();
-        cutReplicas();
-        dropInput();
-        end();
+        group.world.eventQueue.log("server " + name + " ended: " + reason);
+        String exitedInstance = instance();
+        unacknowledgedAtCrash = pendingCommits.size();
+        clientsConnected = false;
+        pendingCommits.clear();
+        disconnectReplicas();
+        disconnectReceiver();
+        markExited();
         starting = false;
         writable = false;
-        Consumer<String> watch = deathWatch;
-        if (watch != null) {
-            watch.accept(ended);
+        Consumer<String> listener = exitListener;
+        if (listener != null) {
+            listener.accept(exitedInstance);
         }
     }
 
-    private void sourceGone(Dump ended, SimServer from) {
-        if (network.cut(from.name, name)) {
+    private void onSourceLost(BinlogDump lostDump, SimServer from) {
+        if (network.isCut(from.name, name)) {
             return;
         }
-        int inLife = life();
-        timeline.after(
-                chance.millis(1, 80),
-                () -> arrive(inLife, () -> {
-                    if (dump == ended) {
-                        dropInput();
+        int incarnation = incarnation();
+        eventQueue.schedule(
+                random.millis(1, 80),
+                () -> deliver(incarnation, () -> {
+                    if (dump == lostDump) {
+                        disconnectReceiver();
                     }
                 }));
     }
 
     private void housekeeping() {
-        after(100_000_000, this::housekeeping);
-        for (Dump next : List.copyOf(dumps)) {
-            if (next.down.broken) {
-                dumps.remove(next);
+        schedule(100_000_000, this::housekeeping);
+        for (BinlogDump connection : List.copyOf(dumps)) {
+            if (connection.toReplica.broken) {
+                dumps.remove(connection);
             } else {
-                network.stream(name, next.replica.name, next.down, () -> next.replica.sourceSpoke(next));
+                network.sendOnStream(
+                        name,
+                        connection.replica.name,
+                        connection.toReplica,
+                        () -> connection.replica.onSourceHeartbeat(connection));
             }
         }
-        Dump present = dump;
-        if (present != null && timeline.now() - sourceHeardAt > SOURCE_TIMEOUT_MILLIS * 1_000_000L) {
-            dropInput();
+        BinlogDump current = dump;
+        if (current != null && eventQueue.now() - sourceLastSeenNanos > SOURCE_TIMEOUT_MILLIS * 1_000_000L) {
+            disconnectReceiver();
         }
-        if (input && dump == null) {
+        if (receiverEnabled && dump == null) {
             connect();
         }
     }
 
     /** Gives up the server's data for a copy of another server's. The server is empty and healthy until the copy is complete. */
-    void rebuildBegins() {
+    void startRebuild() {
         rebuilding = true;
-        if (redis()) {
+        if (isRedis()) {
             return;
         }
         crash("its data is given up");
-        forget();
+        clearData();
         boot(20_000_000);
     }
 
-    private void copy(List<Long> all, int ofHistory) {
-        keep(List.copyOf(all));
-        history = ofHistory;
-        olderHistory = 0;
-        olderEnd = 0;
-        shortened = false;
+    private void loadSnapshot(List<Long> transactions, int sourceHistory) {
+        replaceLog(List.copyOf(transactions));
+        history = sourceHistory;
+        previousHistory = 0;
+        previousHistoryEnd = 0;
+        truncated = false;
         restarted = false;
     }
 
-    private void forget() {
+    private void clearData() {
         log.clear();
-        relay.clear();
-        for (int i = 0; i < holds.length; i++) {
-            holds[i].clear();
+        relayLog.clear();
+        for (int i = 0; i < stored.length; i++) {
+            stored[i].clear();
             visible[i].clear();
             applied[i].clear();
         }
-        Arrays.fill(logged, 0);
-        lastHeld = 0;
-        loggedAtOpening = 0;
+        Arrays.fill(lastLogged, 0);
+        lastStored = 0;
+        logLengthAtPromotion = 0;
     }
 
     /** Replaces the server's data by a copy of another server's. */
     void provision(SimServer from) {
         restored = false;
-        if (redis()) {
+        if (isRedis()) {
             prior = PriorPosition.NONE;
-            copy(from.log, from.history);
+            loadSnapshot(from.log, from.history);
             rebuilding = false;
-            group.world.timeline.note(name + " holds a copy of " + from.name + "'s: " + offset());
+            group.world.eventQueue.log(name + " holds a copy of " + from.name + "'s: " + offset());
             return;
         }
         crash("provisioned anew from " + from.name);
         rebuilding = false;
-        forget();
+        clearData();
         from.log.stream()
-                .filter(t -> !mysql() || from.visible[origin(t)].get(sequence(t)))
+                .filter(t -> !isMysql() || from.visible[origin(t)].get(sequence(t)))
                 .forEach(log::add);
-        log.forEach(t -> holds[origin(t)].set(sequence(t)));
-        log.forEach(this::logs);
-        lastHeld = log.isEmpty() ? 0 : log.get(log.size() - 1);
+        log.forEach(t -> stored[origin(t)].set(sequence(t)));
+        log.forEach(this::recordLogged);
+        lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
         unacknowledgedAtCrash = 0;
-        parted = false;
+        diverged = false;
         brokenApplier = false;
         boot(50_000_000);
     }
 
     // ---- replication, the replica's side
 
-    private void dropInput() {
-        Dump present = dump;
+    private void disconnectReceiver() {
+        BinlogDump current = dump;
         attempt++;
-        if (present != null) {
+        if (current != null) {
             dump = null;
-            present.down.closed = true;
-            present.down.broken = true;
+            current.toReplica.closed = true;
+            current.toReplica.broken = true;
         }
     }
 
     /** Breaks the server's connection to its source. The connection comes back by itself. */
     void loseConnection() {
-        if (up() && dump != null) {
-            dropInput();
+        if (isUp() && dump != null) {
+            disconnectReceiver();
         }
     }
 
     private void connect() {
-        SimServer from = group.at(source);
+        SimServer from = group.serverAt(source);
         if (from == null) {
             return;
         }
-        long mine = ++attempt;
-        int fromLife = from.life();
-        int inLife = life();
-        network.datagram(name, from.name, () -> from.arrive(fromLife, () -> from.follower(this, inLife, mine)));
+        long thisAttempt = ++attempt;
+        int sourceIncarnation = from.incarnation();
+        int incarnation = incarnation();
+        network.sendDatagram(
+                name,
+                from.name,
+                () -> from.deliver(sourceIncarnation, () -> from.onReplicaConnected(this, incarnation, thisAttempt)));
     }
 
     /** Handles a replica that has connected, on the source's side. */
-    private void follower(SimServer replica, int replicaLife, long replicaAttempt) {
-        if (starting || !replica.up() || replica.life() != replicaLife || replica.attempt != replicaAttempt) {
+    private void onReplicaConnected(SimServer replica, int replicaIncarnation, long replicaAttempt) {
+        if (starting
+                || !replica.isUp()
+                || replica.incarnation() != replicaIncarnation
+                || replica.attempt != replicaAttempt) {
             return;
         }
-        if (offline || (redis() && !master && (dump == null || dump.copying))) {
+        if (offline || (isRedis() && !master && (dump == null || dump.resyncing))) {
             return;
         }
-        Dump next = new Dump(replica);
-        if (redis()) {
-            feed(next, replicaAttempt);
+        BinlogDump connection = new BinlogDump(replica);
+        if (isRedis()) {
+            syncRedisReplica(connection, replicaAttempt);
             return;
         }
-        boolean known = mysql() || replica.lastHeld == 0 || log.contains(replica.lastHeld);
-        if (!known) {
+        boolean positionKnown = isMysql() || replica.lastStored == 0 || log.contains(replica.lastStored);
+        if (!positionKnown) {
             group.world.count("source-refused-replica");
-            replica.parted = true;
+            replica.diverged = true;
             return;
         }
-        network.stream(
+        network.sendOnStream(
                 name,
                 replica.name,
-                next.down,
-                () -> replica.arrive(replicaLife, () -> replica.attached(next, replicaAttempt)));
-        while (next.sent < log.size() && replica.holds(log.get(next.sent))) {
-            next.sent++;
+                connection.toReplica,
+                () -> replica.deliver(replicaIncarnation, () -> replica.onAttached(connection, replicaAttempt)));
+        while (connection.sentIndex < log.size() && replica.contains(log.get(connection.sentIndex))) {
+            connection.sentIndex++;
         }
-        next.acknowledged = next.sent;
-        dumps.add(next);
-        push(next);
-        commitWhatIsAcknowledged();
+        connection.ackedIndex = connection.sentIndex;
+        dumps.add(connection);
+        push(connection);
+        commitAcknowledged();
     }
 
     /** Feeds a replica from its position if that is part of this history, and otherwise with a full copy. */
-    private void feed(Dump next, long replicaAttempt) {
-        SimServer replica = next.replica;
+    private void syncRedisReplica(BinlogDump connection, long replicaAttempt) {
+        SimServer replica = connection.replica;
         int offset = replica.log.size();
         boolean partial = (replica.history == history && offset <= log.size())
-                || (replica.history == olderHistory && olderHistory > 0 && offset <= olderEnd);
-        next.copying = !partial;
-        next.sent = partial ? offset : 0;
-        dumps.add(next);
-        network.stream(
+                || (replica.history == previousHistory && previousHistory > 0 && offset <= previousHistoryEnd);
+        connection.resyncing = !partial;
+        connection.sentIndex = partial ? offset : 0;
+        dumps.add(connection);
+        network.sendOnStream(
                 name,
                 replica.name,
-                next.down,
-                () -> replica.arrive(next.replicaLife, () -> replica.attached(next, replicaAttempt)));
+                connection.toReplica,
+                () -> replica.deliver(
+                        connection.replicaIncarnation, () -> replica.onAttached(connection, replicaAttempt)));
         if (partial) {
-            push(next);
+            push(connection);
             return;
         }
-        after(chance.millis(20, 400), () -> {
-            if (!dumps.contains(next) || next.down.broken) {
+        schedule(random.millis(20, 400), () -> {
+            if (!dumps.contains(connection) || connection.toReplica.broken) {
                 return;
             }
-            List<Long> all = List.copyOf(log);
-            int ofHistory = history;
-            next.copying = false;
-            next.sent = all.size();
-            network.stream(
+            List<Long> transactions = List.copyOf(log);
+            int sourceHistory = history;
+            connection.resyncing = false;
+            connection.sentIndex = transactions.size();
+            network.sendOnStream(
                     name,
                     replica.name,
-                    next.down,
-                    () -> replica.arrive(next.replicaLife, () -> replica.loaded(next, all, ofHistory)));
-            push(next);
+                    connection.toReplica,
+                    () -> replica.deliver(
+                            connection.replicaIncarnation,
+                            () -> replica.onSnapshotLoaded(connection, transactions, sourceHistory)));
+            push(connection);
         });
     }
 
-    private void loaded(Dump from, List<Long> all, int ofHistory) {
+    private void onSnapshotLoaded(BinlogDump from, List<Long> transactions, int sourceHistory) {
         if (dump != from) {
             return;
         }
         group.world.count("copied-by-following");
-        group.world.truth.follows(this, from.source());
-        copy(all, ofHistory);
-        copied = true;
+        group.world.invariants.onReplicating(this, from.source());
+        loadSnapshot(transactions, sourceHistory);
+        synced = true;
         caughtUp = true;
     }
 
-    private void attached(Dump next, long replicaAttempt) {
+    private void onAttached(BinlogDump connection, long replicaAttempt) {
         // The same request may have reached the source twice.
-        if (attempt != replicaAttempt || !input || dump != null) {
-            next.down.closed = true;
-            next.down.broken = true;
+        if (attempt != replicaAttempt || !receiverEnabled || dump != null) {
+            connection.toReplica.closed = true;
+            connection.toReplica.broken = true;
             return;
         }
-        dump = next;
-        parted = false;
+        dump = connection;
+        diverged = false;
         restored = false;
-        copied = !next.copying;
-        caughtUp |= copied;
-        sourceHeardAt = timeline.now();
-        if (next.source().life() == next.sourceLife) {
+        synced = !connection.resyncing;
+        caughtUp |= synced;
+        sourceLastSeenNanos = eventQueue.now();
+        if (connection.source().incarnation() == connection.sourceIncarnation) {
             // Else these are the last words of a process that has ended: the one after it has no follower by that.
-            group.world.truth.follows(this, next.source());
+            group.world.invariants.onReplicating(this, connection.source());
         }
-        shortened &= next.copying;
-        restarted &= next.copying;
-        if (redis() && !next.copying && history != next.history) {
-            olderHistory = history;
-            olderEnd = log.size();
-            history = next.history;
+        truncated &= connection.resyncing;
+        restarted &= connection.resyncing;
+        if (isRedis() && !connection.resyncing && history != connection.history) {
+            previousHistory = history;
+            previousHistoryEnd = log.size();
+            history = connection.history;
         }
     }
 
-    private void sourceSpoke(Dump from) {
-        arrive(from.replicaLife, () -> {
+    private void onSourceHeartbeat(BinlogDump from) {
+        deliver(from.replicaIncarnation, () -> {
             if (dump == from) {
-                sourceHeardAt = timeline.now();
+                sourceLastSeenNanos = eventQueue.now();
             }
         });
     }
 
-    private void push(Dump to) {
-        if (to.copying) {
+    private void push(BinlogDump to) {
+        if (to.resyncing) {
             return;
         }
-        while (to.sent < log.size()) {
-            long transaction = log.get(to.sent);
-            int index = ++to.sent;
-            if (mysql() && to.replica.holds(transaction)) {
+        while (to.sentIndex < log.size()) {
+            long transaction = log.get(to.sentIndex);
+            int index = ++to.sentIndex;
+            if (isMysql() && to.replica.contains(transaction)) {
                 continue;
             }
-            network.stream(
+            network.sendOnStream(
                     name,
                     to.replica.name,
-                    to.down,
-                    () -> to.replica.arrive(to.replicaLife, () -> to.replica.receive(to, transaction, index)));
+                    to.toReplica,
+                    () -> to.replica.deliver(to.replicaIncarnation, () -> to.replica.receive(to, transaction, index)));
         }
     }
 
-    private void receive(Dump from, long transaction, int index) {
+    private void receive(BinlogDump from, long transaction, int index) {
         if (dump != from) {
             return;
         }
-        sourceHeardAt = timeline.now();
-        if (redis()) {
+        sourceLastSeenNanos = eventQueue.now();
+        if (isRedis()) {
             if (index != log.size() + 1) {
                 throw new IllegalStateException(name + " gets transaction " + index + " after " + log.size());
             }
             log.add(transaction);
-            holds[origin(transaction)].set(sequence(transaction));
+            stored[origin(transaction)].set(sequence(transaction));
             dumps.forEach(this::push);
             return;
         }
-        if (!mysql() && sequence(transaction) != sequence(lastHeld) + 1) {
-            dropInput();
+        if (!isMysql() && sequence(transaction) != sequence(lastStored) + 1) {
+            disconnectReceiver();
             return;
         }
-        holds[origin(transaction)].set(sequence(transaction));
+        stored[origin(transaction)].set(sequence(transaction));
         visible[origin(transaction)].set(sequence(transaction));
-        lastHeld = transaction;
-        relay.add(transaction);
+        lastStored = transaction;
+        relayLog.add(transaction);
         applyLater();
-        if (from.acknowledges && acknowledges) {
-            network.stream(
+        if (from.semiSync && semiSync) {
+            network.sendOnStream(
                     name,
                     from.source().name,
-                    from.back,
+                    from.toSource,
                     () -> from.source()
-                            .arrive(from.sourceLife, () -> from.source().acknowledged(from, index)));
-            if (from.back.broken) {
+                            .deliver(from.sourceIncarnation, () -> from.source().onAck(from, index)));
+            if (from.toSource.broken) {
                 // A reset ends a connection in both directions.
-                dropInput();
+                disconnectReceiver();
             }
         }
     }
 
     private void applyLater() {
-        if (applying || relay.isEmpty() || brokenApplier) {
+        if (applying || relayLog.isEmpty() || brokenApplier) {
             return;
         }
         applying = true;
-        int inLife = life();
-        timeline.after(applyLagNanos, () -> {
+        int incarnation = incarnation();
+        eventQueue.schedule(applyLagNanos, () -> {
             applying = false;
             if (brokenApplier) {
                 return;
             }
-            if (life() == inLife && !frozen()) {
-                applyRelay();
-            } else if (up()) {
-                timeline.after(20_000_000, this::applyLater);
+            if (incarnation() == incarnation && !isFrozen()) {
+                applyRelayLog();
+            } else if (isUp()) {
+                eventQueue.schedule(20_000_000, this::applyLater);
             }
         });
     }
 
     /** Runs a statement on a replica that writes to the replica's binary log, as FLUSH PRIVILEGES does. */
-    void writeOfItsOwn() {
-        if (!mysql() || !answers() || writable || !follows()) {
+    void writeErrantTransaction() {
+        if (!isMysql() || !isResponsive() || writable || !isReplicating()) {
             return;
         }
-        int sequence = Math.max(1, holds[number].length());
-        group.world.timeline.note(name + " gets a transaction of its own: " + number + ":" + sequence);
-        own.set(sequence);
-        holds[number].set(sequence);
+        int sequence = Math.max(1, stored[number].length());
+        group.world.eventQueue.log(name + " gets a transaction of its own: " + number + ":" + sequence);
+        errant.set(sequence);
+        stored[number].set(sequence);
         visible[number].set(sequence);
         applied[number].set(sequence);
         log.add(((long) number << ORIGIN_SHIFT) | sequence);
-        logs(log.get(log.size() - 1));
+        recordLogged(log.get(log.size() - 1));
         dumps.forEach(this::push);
     }
 
     /** Lets the server catch up, and ends its lag. */
     void applyNow() {
         applyLagNanos = 1_000_000;
-        if (up() && !frozen() && !starting && !brokenApplier) {
-            applyRelay();
+        if (isUp() && !isFrozen() && !starting && !brokenApplier) {
+            applyRelayLog();
         }
     }
 
-    private void applyRelay() {
-        while (!relay.isEmpty()) {
-            long transaction = relay.remove();
+    private void applyRelayLog() {
+        while (!relayLog.isEmpty()) {
+            long transaction = relayLog.remove();
             log.add(transaction);
-            logs(transaction);
+            recordLogged(transaction);
             applied[origin(transaction)].set(sequence(transaction));
         }
         dumps.forEach(this::push);
@@ -807,358 +821,359 @@ final class SimServer extends SimProcess {
 
     // ---- the source's side
 
-    private void acknowledged(Dump from, int index) {
-        from.acknowledged = Math.max(from.acknowledged, index);
-        commitWhatIsAcknowledged();
+    private void onAck(BinlogDump from, int index) {
+        from.ackedIndex = Math.max(from.ackedIndex, index);
+        commitAcknowledged();
     }
 
-    private void commitWhatIsAcknowledged() {
-        while (!waiting.isEmpty()) {
-            Waiting first = waiting.peek();
+    private void commitAcknowledged() {
+        while (!pendingCommits.isEmpty()) {
+            PendingCommit first = pendingCommits.peek();
             // A replica that has connected anew counts once: a server keeps acknowledgements by the replica's id.
-            long acknowledgements = dumps.stream()
-                    .filter(d -> d.acknowledges && d.acknowledged > first.index())
+            long acks = dumps.stream()
+                    .filter(d -> d.semiSync && d.ackedIndex > first.index())
                     .map(d -> d.replica)
                     .distinct()
                     .count();
-            boolean byMembers = acknowledgements >= required;
-            if (!byMembers && acknowledgements + (first.index() < outsiderAcknowledged ? 1 : 0) < required) {
+            boolean ackedByMembers = acks >= requiredAcks;
+            if (!ackedByMembers && acks + (first.index() < externalAckedIndex ? 1 : 0) < requiredAcks) {
                 return;
             }
-            waiting.remove();
-            committedAt = timeline.now();
+            pendingCommits.remove();
+            committedAt = eventQueue.now();
             visible[number].set(sequence(first.transaction()));
             applied[number].set(sequence(first.transaction()));
-            if (clientsThere && byMembers) {
-                group.world.truth.acknowledged(this, first.transaction());
-            } else if (clientsThere) {
-                group.world.truth.acknowledgedByOutsider(this, first.transaction());
+            if (clientsConnected && ackedByMembers) {
+                group.world.invariants.onAcknowledged(this, first.transaction());
+            } else if (clientsConnected) {
+                group.world.invariants.onExternalAck(this, first.transaction());
             }
         }
     }
 
-    private void logs(long transaction) {
-        logged[origin(transaction)] = Math.max(logged[origin(transaction)], sequence(transaction));
+    private void recordLogged(long transaction) {
+        lastLogged[origin(transaction)] = Math.max(lastLogged[origin(transaction)], sequence(transaction));
     }
 
     /** Simulates a client's attempt to write. */
     void write() {
-        if (!up() || frozen() || starting || !writable || waiting.size() >= 4) {
+        if (!isUp() || isFrozen() || starting || !writable || pendingCommits.size() >= 4) {
             return;
         }
-        if (redis()) {
-            writeUnlessAlone();
+        if (isRedis()) {
+            writeIfEnoughReplicas();
             return;
         }
-        int sequence = mysql() ? holds[number].length() : sequence(lastHeld) + 1;
+        int sequence = isMysql() ? stored[number].length() : sequence(lastStored) + 1;
         long transaction = ((long) number << ORIGIN_SHIFT) | Math.max(1, sequence);
-        holds[number].set(sequence(transaction));
+        stored[number].set(sequence(transaction));
         log.add(transaction);
-        logs(transaction);
-        lastHeld = transaction;
-        clientsThere = true;
-        waiting.add(new Waiting(transaction, log.size() - 1, timeline.now()));
+        recordLogged(transaction);
+        lastStored = transaction;
+        clientsConnected = true;
+        pendingCommits.add(new PendingCommit(transaction, log.size() - 1, eventQueue.now()));
         dumps.forEach(this::push);
-        feedOutsider();
-        commitWhatIsAcknowledged();
+        feedExternalReplica();
+        commitAcknowledged();
     }
 
     /** Connects a client that is no member, unless one is connected. It stays until it is disconnected or the replicas are cut off. */
-    void connectOutsider(OutsiderFaults.Outsider client) {
-        if (answers() && !offline && outsider == null) {
-            outsider = client;
-            feedOutsider();
+    void connectExternalReplica(ExternalReplicaFaults.ExternalReplica client) {
+        if (isResponsive() && !offline && externalReplica == null) {
+            externalReplica = client;
+            feedExternalReplica();
         }
     }
 
-    void disconnectOutsider() {
-        outsider = null;
-        outsiderAcknowledged = 0;
+    void disconnectExternalReplica() {
+        externalReplica = null;
+        externalAckedIndex = 0;
     }
 
-    private boolean outsiderAcknowledges() {
-        return outsider != null && outsider.semiSync();
+    private boolean externalReplicaSendsAcks() {
+        return externalReplica != null && externalReplica.semiSync();
     }
 
-    private void feedOutsider() {
-        OutsiderFaults.Outsider client = outsider;
+    private void feedExternalReplica() {
+        ExternalReplicaFaults.ExternalReplica client = externalReplica;
         int length = log.size();
-        if (outsiderAcknowledges()) {
-            after(OutsiderFaults.ACK_DELAY_NANOS, () -> {
-                if (client != null && client.equals(outsider)) {
-                    outsiderAcknowledged = Math.max(outsiderAcknowledged, length);
-                    commitWhatIsAcknowledged();
+        if (externalReplicaSendsAcks()) {
+            schedule(ExternalReplicaFaults.ACK_DELAY_NANOS, () -> {
+                if (client != null && client.equals(externalReplica)) {
+                    externalAckedIndex = Math.max(externalAckedIndex, length);
+                    commitAcknowledged();
                 }
             });
         }
     }
 
-    /** The connections as the agent reads them. Only in seeds with {@link OutsiderFaults}; the others cover the fallback to counts. */
+    /** The connections as the agent reads them. Only in seeds with {@link ExternalReplicaFaults}; the others cover the fallback to counts. */
     private ReplicaConnections replicaConnections() {
-        if (!group.world.identifiesReplicas || redis()) {
+        if (!group.world.identifiesReplicas || isRedis()) {
             return ReplicaConnections.UNKNOWN;
         }
         List<ReplicaConnections.Connection> connections = new ArrayList<>();
-        for (Dump next : dumps) {
+        for (BinlogDump connection : dumps) {
             // MariaDB lists the asynchronous connections too. A member's is one only until its agent has corrected
             // that.
-            if (!next.down.broken && next.acknowledges) {
-                connections.add(new ReplicaConnections.Connection(next.replica.serverId, next.replica.name));
+            if (!connection.toReplica.broken && connection.semiSync) {
+                connections.add(
+                        new ReplicaConnections.Connection(connection.replica.serverId, connection.replica.name));
             }
         }
-        if (outsider != null && (outsider.semiSync() || !mysql())) {
-            connections.add(outsider.connection());
+        if (externalReplica != null && (externalReplica.semiSync() || !isMysql())) {
+            connections.add(externalReplica.connection());
         }
         return ReplicaConnections.of(attached(), connections);
     }
 
     /** Takes a write and acknowledges it at once, if the required number of replicas is attached. */
-    private void writeUnlessAlone() {
-        if (attached() < required) {
+    private void writeIfEnoughReplicas() {
+        if (attached() < requiredAcks) {
             return;
         }
         long transaction = ((long) number << ORIGIN_SHIFT) | ++written;
         log.add(transaction);
-        holds[number].set(written);
-        clientsThere = true;
+        stored[number].set(written);
+        clientsConnected = true;
         dumps.forEach(this::push);
-        group.world.truth.acknowledged(this, transaction);
+        group.world.invariants.onAcknowledged(this, transaction);
     }
 
     private int attached() {
         return (int) dumps.stream()
-                        .filter(d -> !d.down.broken && !d.copying && (d.acknowledges || redis()))
+                        .filter(d -> !d.toReplica.broken && !d.resyncing && (d.semiSync || isRedis()))
                         .count()
-                + (outsiderAcknowledges() ? 1 : 0);
+                + (externalReplicaSendsAcks() ? 1 : 0);
     }
 
-    private void cutClients() {
-        clientsThere = false;
+    private void disconnectClients() {
+        clientsConnected = false;
     }
 
     /** True if the server is a replica that refuses writes and receives from its source. */
-    boolean follows() {
+    boolean isReplicating() {
         return !writable && dump != null;
     }
 
     // ---- what an agent can do; each calls back with a sentence where it failed
 
-    interface Done {
-        void ended(@Nullable String problem);
+    interface Callback {
+        void complete(@Nullable String problem);
     }
 
-    void fence(Done done) {
-        unmeddled();
-        unguarded = false;
+    void fence(Callback callback) {
+        clearTampering();
+        unsupervised = false;
         writable = false;
-        cutClients();
-        if (mysql()) {
+        disconnectClients();
+        if (isMysql()) {
             offline = true;
-            cutReplicas();
+            disconnectReplicas();
         }
-        if (redis()) {
-            followNobody();
+        if (isRedis()) {
+            clearSource();
         }
-        if (!mysql()) {
+        if (!isMysql()) {
             // Killing a client there ends its waiting as well.
-            required = 0;
-            commitWhatIsAcknowledged();
+            requiredAcks = 0;
+            commitAcknowledged();
         }
-        done.ended(null);
+        callback.complete(null);
     }
 
     /**
      * True if commits wait for acknowledgements, and their clients are gone. Such commits are in the server's log, but not yet in its
      * position, which will include them some day. Only an acknowledgement or the end of the process ends them.
      */
-    boolean stranded() {
-        return !waiting.isEmpty();
+    boolean hasPendingCommits() {
+        return !pendingCommits.isEmpty();
     }
 
-    void drain(BooleanSupplier alive, long deadline, Done done) {
+    void drain(BooleanSupplier alive, long deadline, Callback callback) {
         writable = false;
-        if (waiting.isEmpty()) {
-            done.ended(null);
-        } else if (timeline.now() > deadline) {
+        if (pendingCommits.isEmpty()) {
+            callback.complete(null);
+        } else if (eventQueue.now() > deadline) {
             writable = true;
-            done.ended("commits wait for acknowledgements");
+            callback.complete("commits wait for acknowledgements");
         } else if (alive.getAsBoolean()) {
-            after(5_000_000, () -> drain(alive, deadline, done));
+            schedule(5_000_000, () -> drain(alive, deadline, callback));
         }
     }
 
     /** Sets the server's source to an address at which nobody answers. */
-    private void followNobody() {
+    private void clearSource() {
         master = false;
         source = null;
-        input = false;
-        dropInput();
+        receiverEnabled = false;
+        disconnectReceiver();
     }
 
-    void seal(Done done) {
-        input = false;
-        dropInput();
-        if (redis()) {
-            followNobody();
+    void seal(Callback callback) {
+        receiverEnabled = false;
+        disconnectReceiver();
+        if (isRedis()) {
+            clearSource();
         }
-        done.ended(null);
+        callback.complete(null);
     }
 
-    void awaitApplied(String upTo, long deadline, BooleanSupplier alive, Done done) {
-        if (group.kind.parse(appliedText()).covers(group.kind.parse(upTo))) {
-            done.ended(null);
-        } else if (timeline.now() > deadline) {
-            done.ended("not applied in time");
+    void awaitApplied(String targetPosition, long deadline, BooleanSupplier alive, Callback callback) {
+        if (group.kind.parse(appliedText()).covers(group.kind.parse(targetPosition))) {
+            callback.complete(null);
+        } else if (eventQueue.now() > deadline) {
+            callback.complete("not applied in time");
         } else if (alive.getAsBoolean()) {
-            after(5_000_000, () -> awaitApplied(upTo, deadline, alive, done));
+            schedule(5_000_000, () -> awaitApplied(targetPosition, deadline, alive, callback));
         }
     }
 
-    void open(long epoch, int acknowledgers) {
-        unmeddled();
+    void enableWrites(long epoch, int acks) {
+        clearTampering();
         if (brokenApplier) {
             // What it couldn't apply is forgotten with the source that it came from.
-            relay.forEach(t -> {
-                holds[origin(t)].clear(sequence(t));
+            relayLog.forEach(t -> {
+                stored[origin(t)].clear(sequence(t));
                 visible[origin(t)].clear(sequence(t));
             });
-            relay.clear();
-            lastHeld = log.isEmpty() ? 0 : log.get(log.size() - 1);
+            relayLog.clear();
+            lastStored = log.isEmpty() ? 0 : log.get(log.size() - 1);
             brokenApplier = false;
         }
-        required = acknowledgers;
-        lowestRequired = acknowledgers;
-        commitWhatIsAcknowledged();
-        input = false;
-        dropInput();
+        requiredAcks = acks;
+        minRequiredAcks = acks;
+        commitAcknowledged();
+        receiverEnabled = false;
+        disconnectReceiver();
         offline = false;
-        if (redis()) {
+        if (isRedis()) {
             beginHistory();
             source = null;
             caughtUp = true;
         }
         writable = true;
-        loggedAtOpening = log.size();
-        group.world.truth.opened(this, epoch);
+        logLengthAtPromotion = log.size();
+        group.world.invariants.onWritable(this, epoch);
         restored = false;
     }
 
     /** Begins a new history if the server is being promoted. A server that was primary all the time keeps its history. */
     private void beginHistory() {
         if (!master) {
-            olderHistory = history;
-            olderEnd = log.size();
+            previousHistory = history;
+            previousHistoryEnd = log.size();
             history = group.nextHistory();
             master = true;
-            cutReplicas();
+            disconnectReplicas();
         }
     }
 
-    private void cutReplicas() {
-        for (Dump next : List.copyOf(dumps)) {
-            next.down.broken = true;
-            next.replica.sourceGone(next, this);
+    private void disconnectReplicas() {
+        for (BinlogDump connection : List.copyOf(dumps)) {
+            connection.toReplica.broken = true;
+            connection.replica.onSourceLost(connection, this);
         }
         dumps.clear();
-        disconnectOutsider();
+        disconnectExternalReplica();
     }
 
-    void settle(Done done) {
+    void finishPromotion(Callback callback) {
         source = null;
-        done.ended(null);
+        callback.complete(null);
     }
 
     /**
      * Accounts for a new agent, which knows less about a MariaDB server. What the server had received before its start is visible only
      * until the server follows.
      */
-    void meetsNewAgent() {
-        if (group.kind == PositionKind.MARIADB_GTID && followedSinceStart) {
+    void onAgentStarted() {
+        if (group.kind == PositionKind.MARIADB_GTID && replicatedSinceStart) {
             lostMillis = -1;
         }
     }
 
-    void follow(Endpoint from, boolean acknowledging, Done done) {
-        followedSinceStart = true;
+    void follow(HostPort from, boolean sendsAcks, Callback callback) {
+        replicatedSinceStart = true;
         writable = false;
-        cutClients();
-        dropInput();
+        disconnectClients();
+        disconnectReceiver();
         offline = false;
         master = false;
         source = from;
-        acknowledges = acknowledging;
-        input = true;
+        semiSync = sendsAcks;
+        receiverEnabled = true;
         connect();
-        done.ended(null);
+        callback.complete(null);
     }
 
-    void require(int before, int acknowledgers, Done done) {
-        if (waitsFor() != before) {
-            done.ended("commits wait for " + waitsFor() + ", not " + before);
+    void setRequiredAcks(int expectedAcks, int acks, Callback callback) {
+        if (effectiveRequiredAcks() != expectedAcks) {
+            callback.complete("commits wait for " + effectiveRequiredAcks() + ", not " + expectedAcks);
             return;
         }
-        if (meddled) {
-            group.world.truth.putBack(this);
+        if (semiSyncTampered) {
+            group.world.invariants.onSemiSyncRestored(this);
         }
-        meddled = false;
-        required = acknowledgers;
-        commitWhatIsAcknowledged();
-        done.ended(null);
+        semiSyncTampered = false;
+        requiredAcks = acks;
+        commitAcknowledged();
+        callback.complete(null);
     }
 
     /**
      * The number of acknowledgers that the agent finds. MySQL and MariaDB count how often they were made to wait for no replica, even if
      * that was put back since.
      */
-    private int waitsFor() {
-        return meddled && !redis() ? 0 : required;
+    private int effectiveRequiredAcks() {
+        return semiSyncTampered && !isRedis() ? 0 : requiredAcks;
     }
 
-    private void unmeddled() {
-        if (meddled) {
-            meddled = false;
-            group.world.truth.gaveUp(this);
+    private void clearTampering() {
+        if (semiSyncTampered) {
+            semiSyncTampered = false;
+            group.world.invariants.discardTamperedWrites(this);
         }
     }
 
     /** Changes a setting behind the arbiter's back. */
-    void meddle(int what) {
-        if (!answers()) {
+    void tamper(int kind) {
+        if (!isResponsive()) {
             return;
         }
-        group.world.timeline.note("somebody meddles with " + name + " (" + what + ")");
-        if (what == 0) {
-            acknowledges = !acknowledges;
-            dropInput();
+        group.world.eventQueue.log("somebody meddles with " + name + " (" + kind + ")");
+        if (kind == 0) {
+            semiSync = !semiSync;
+            disconnectReceiver();
         } else {
-            meddled |= what == 1 && required > 0;
-            required = what == 1 ? 0 : required + 1;
-            lowestRequired = Math.min(lowestRequired, required);
-            commitWhatIsAcknowledged();
+            semiSyncTampered |= kind == 1 && requiredAcks > 0;
+            requiredAcks = kind == 1 ? 0 : requiredAcks + 1;
+            minRequiredAcks = Math.min(minRequiredAcks, requiredAcks);
+            commitAcknowledged();
         }
     }
 
     /** Sets the server up as an operator does before there is an agent. */
-    void configured(@Nullable Endpoint from, boolean open, int acknowledgers) {
+    void configure(@Nullable HostPort from, boolean enableWrites, int acks) {
         source = from;
-        input = from != null;
-        acknowledges = true;
-        writable = open;
-        required = acknowledgers;
-        offline = mysql() && from == null && !open;
-        if (redis() && from == null) {
+        receiverEnabled = from != null;
+        semiSync = true;
+        writable = enableWrites;
+        requiredAcks = acks;
+        offline = isMysql() && from == null && !enableWrites;
+        if (isRedis() && from == null) {
             beginHistory();
-            master = open;
+            master = enableWrites;
         }
     }
 
     // ---- what an agent can see
 
     private String appliedText() {
-        if (redis()) {
+        if (isRedis()) {
             return offset();
         }
-        return mysql() ? gtids(applied) : domain();
+        return isMysql() ? mysqlGtids(applied) : mariadbGtids();
     }
 
     private String offset() {
@@ -1166,34 +1181,38 @@ final class SimServer extends SimProcess {
             return "";
         }
         return Integer.toHexString(history) + ":" + log.size()
-                + (olderHistory > 0 && olderEnd > 0 ? "," + Integer.toHexString(olderHistory) + ":" + olderEnd : "");
+                + (previousHistory > 0 && previousHistoryEnd > 0
+                        ? "," + Integer.toHexString(previousHistory) + ":" + previousHistoryEnd
+                        : "");
     }
 
     private String receivedText() {
-        if (redis()) {
+        if (isRedis()) {
             return offset();
         }
         // Of what was received and not applied the newest only is known.
-        return mysql()
-                ? gtids(visible)
-                : lastHeld == 0 ? "" : domain() + ",0-" + text(lastHeld).replace(':', '-');
+        return isMysql()
+                ? mysqlGtids(visible)
+                : lastStored == 0
+                        ? ""
+                        : mariadbGtids() + ",0-" + format(lastStored).replace(':', '-');
     }
 
-    private String domain() {
+    private String mariadbGtids() {
         StringBuilder text = new StringBuilder();
-        for (int i = 0; i < logged.length; i++) {
-            if (logged[i] > 0) {
+        for (int i = 0; i < lastLogged.length; i++) {
+            if (lastLogged[i] > 0) {
                 text.append(text.isEmpty() ? "" : ",")
                         .append("0-")
                         .append(i)
                         .append('-')
-                        .append(logged[i]);
+                        .append(lastLogged[i]);
             }
         }
         return text.toString();
     }
 
-    private String gtids(BitSet[] sets) {
+    private String mysqlGtids(BitSet[] sets) {
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < sets.length; i++) {
             BitSet set = sets[i];
@@ -1211,71 +1230,73 @@ final class SimServer extends SimProcess {
         return text.toString();
     }
 
-    /** The source, if the agent's connectivity check would fail. Only in seeds with {@link Faults#isolatePrimary}. */
-    private SortedMap<String, Unreached> unreached() {
-        SimServer from = group.world.checksConnectivity ? group.at(source) : null;
-        return from != null && (network.cut(name, from.name) || network.cut(from.name, name))
-                ? new TreeMap<>(Map.of(from.name, Unreached.away("the connection timed out")))
+    /** The source, if the agent's connectivity check would fail. Only in seeds with {@link FaultInjector#isolatePrimary}. */
+    private SortedMap<String, ConnectivityFailure> connectivityFailures() {
+        SimServer from = group.world.checksConnectivity ? group.serverAt(source) : null;
+        return from != null && (network.isCut(name, from.name) || network.isCut(from.name, name))
+                ? new TreeMap<>(Map.of(from.name, ConnectivityFailure.unreachable("the connection timed out")))
                 : Collections.emptySortedMap();
     }
 
     /** The observation that the server gives now, if it runs. */
-    Observation look() {
-        Observation seen = new Observation(
+    Observation probe() {
+        Observation observation = new Observation(
                 new ServerStatus(ServerState.RUNNING, "", instance(), serverId, "1", writable),
                 new ReplicationStatus(
                         source,
                         dump != null,
-                        !brokenApplier && (!redis() || dump == null || copied),
+                        !brokenApplier && (!isRedis() || dump == null || synced),
                         receivedText(),
                         appliedText(),
                         0,
-                        dump == null ? -1 : (timeline.now() - sourceHeardAt) / 1_000_000),
-                new Acknowledgements(
+                        dump == null ? -1 : (eventQueue.now() - sourceLastSeenNanos) / 1_000_000),
+                new AckStatus(
                         attached(),
-                        waitsFor(),
-                        waiting.isEmpty()
+                        effectiveRequiredAcks(),
+                        pendingCommits.isEmpty()
                                 ? 0
-                                : (timeline.now()
+                                : (eventQueue.now()
                                                 - Math.max(
                                                         committedAt,
-                                                        waiting.getFirst().since()))
+                                                        pendingCommits
+                                                                .getFirst()
+                                                                .sinceNanos()))
                                         / 1_000_000,
                         replicaConnections()),
-                acknowledges,
+                semiSync,
                 List.of(),
                 rebuilding,
-                Observation.USUAL_PRIORITY,
+                Observation.DEFAULT_PRIORITY,
                 null,
-                new Fitness(
+                new Eligibility(
                                 brokenApplier
                                         ? List.of(Problem.warning(
                                                 ProblemCode.APPLIER_ERROR,
                                                 "The applier thread stopped with error 1062.",
                                                 ""))
                                         : List.of(),
-                                unreached(),
+                                connectivityFailures(),
                                 "",
-                                mysql() ? -1 : lostMillis,
-                                redis() && log.isEmpty())
+                                isMysql() ? -1 : lostMillis,
+                                isRedis() && log.isEmpty())
                         .withPrior(caughtUp ? PriorPosition.NONE : prior),
                 true,
-                restartDrops,
+                relayLogRecovery,
                 0);
-        lastRunning = seen;
-        return seen;
+        lastRunning = observation;
+        return observation;
     }
 
     /** The agent's observation of the server when the server doesn't run. */
-    Observation lookFromOutside() {
-        ServerState state = !up() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
+    Observation probeProcess() {
+        ServerState state = !isUp() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;
         return last == null
-                ? Observation.unseen(state, "it is " + state, instance())
-                : last.inState(state, "it is " + state, -1);
+                ? Observation.ofState(state, "it is " + state, instance())
+                : last.withState(state, "it is " + state, -1);
     }
 
-    boolean answers() {
-        return up() && !frozen() && !starting;
+    boolean isResponsive() {
+        return isUp() && !isFrozen() && !starting;
     }
 }

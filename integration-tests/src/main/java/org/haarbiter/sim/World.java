@@ -4,29 +4,29 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.hearing.Blocking;
-import org.haarbiter.master.core.hearing.Hooks;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.Policies;
-import org.haarbiter.master.core.hearing.Storms;
-import org.haarbiter.master.core.hearing.WhenArbiterLost;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
-import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.PromiseEntries;
+import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** Masters, groups, agents, servers, network, clients and DNS, all in one timeline. */
@@ -35,33 +35,33 @@ final class World {
     /**
      * The shape of a world.
      *
-     * @param open the number of acknowledgements that the group's first member waits for, if that member is open before adoption; -1 if
+     * @param initialAcks the number of acknowledgements that the group's first member waits for, if that member is open before adoption; -1 if
      *     it comes up fenced
-     * @param guarded true if a service manager fences servers whose agents end or stand still
-     * @param whenArbiterLost the masters' policy
+     * @param hasWatchdog true if a service manager fences servers whose agents end or stand still
+     * @param onQuorumLoss the masters' policy
      * @param groups the number of groups. If there are several, only a few may switch at once, and a group that failed over waits before
      *     its next failover
      * @param probeFaults true if agents probe through {@link SimProbe}, and responses may be late, missing or partial
      */
-    record Shape(
+    record Config(
             int masters,
             int members,
             PositionKind kind,
             Policy policy,
-            boolean guarded,
-            int open,
-            WhenArbiterLost whenArbiterLost,
+            boolean hasWatchdog,
+            int initialAcks,
+            QuorumLossPolicy onQuorumLoss,
             int groups,
             boolean probeFaults) {}
 
-    final Timeline timeline;
-    final Chance chance;
+    final EventQueue eventQueue;
+    final SeededRandom random;
     final SimNetwork network;
-    final Limits limits;
-    final Truth truth;
+    final Timeouts timeouts;
+    final InvariantChecker invariants;
     final SimDns dns;
     final @Nullable SimEndpoints endpoints;
-    final Shape shape;
+    final Config config;
     final List<SimMaster> masters = new ArrayList<>();
     final List<SimGroup> groups = new ArrayList<>();
     final TreeMap<String, Long> counts = new TreeMap<>();
@@ -73,9 +73,9 @@ final class World {
     boolean identifiesReplicas;
 
     final TreeMap<String, String> sites = new TreeMap<>();
-    private final Chance recovery;
-    long writes;
-    boolean calm;
+    private final SeededRandom recoveryRandom;
+    long ackedWrites;
+    boolean healed;
 
     /** True while no master can start, because all are being restored. */
     boolean mastersLost;
@@ -83,70 +83,72 @@ final class World {
     /** How often the masters were restored. Messages of the masters before a restore do not arrive after it. */
     int restores;
 
-    World(Shape shape, Chance chance, boolean everything) {
-        this.shape = shape;
-        this.chance = chance;
-        this.timeline = new Timeline(everything);
-        this.network = new SimNetwork(timeline, chance.split("network"));
-        boolean many = shape.groups() > 1 && !large();
-        this.limits = new Limits(
+    World(Config config, SeededRandom random, boolean keepTrace) {
+        this.config = config;
+        this.random = random;
+        this.eventQueue = new EventQueue(keepTrace);
+        this.network = new SimNetwork(eventQueue, random.split("network"));
+        boolean multiGroup = config.groups() > 1 && !isLarge();
+        this.timeouts = new Timeouts(
                 500,
                 1_000,
                 10,
                 100,
-                new Limits.Waits(5_000, 1_000, 1_500),
-                Policies.of(shape.policy()),
-                shape.whenArbiterLost(),
-                many ? new Storms(2, 50, 3_000, 2, 1 + shape.groups() % 2) : Storms.usual(500),
-                many ? new Blocking(300, 1_500, 4_000) : Blocking.NONE,
+                new Timeouts.Waits(5_000, 1_000, 1_500),
+                DefaultPolicies.of(config.policy()),
+                config.onQuorumLoss(),
+                multiGroup
+                        ? new MassFailureSettings(2, 50, 3_000, 2, 1 + config.groups() % 2)
+                        : MassFailureSettings.defaults(500),
+                multiGroup ? new FailoverCooldown(300, 1_500, 4_000) : FailoverCooldown.NONE,
                 10_000,
-                Hooks.NONE);
-        this.truth = new Truth(this);
-        this.dns = new SimDns(this, chance.split("dns"));
-        this.recovery = chance.split("recovery");
-        for (int i = 1; i <= shape.masters(); i++) {
+                HookTimeouts.NONE);
+        this.invariants = new InvariantChecker(this);
+        this.dns = new SimDns(this, random.split("dns"));
+        this.recoveryRandom = random.split("recovery");
+        for (int i = 1; i <= config.masters(); i++) {
             sites.put("m" + i, "s" + (1 + (i - 1) % 3));
         }
         TreeMap<String, String> quorum = new TreeMap<>(sites);
-        quorum.keySet().forEach(name -> masters.add(new SimMaster(name, quorum, this, chance.split(name))));
-        for (int i = 1; i <= shape.groups(); i++) {
+        quorum.keySet().forEach(name -> masters.add(new SimMaster(name, quorum, this, random.split(name))));
+        for (int i = 1; i <= config.groups(); i++) {
             addGroup(i == 1 ? "" : String.valueOf(i));
         }
-        this.endpoints = some(this, chance.split("endpoints"));
+        this.endpoints = maybeEndpoints(this, random.split("endpoints"));
     }
 
-    private static @Nullable SimEndpoints some(World world, Chance chance) {
-        return chance.percent(15) ? new SimEndpoints(world, chance) : null;
+    private static @Nullable SimEndpoints maybeEndpoints(World world, SeededRandom random) {
+        return random.percent(15) ? new SimEndpoints(world, random) : null;
     }
 
     private void addGroup(String number) {
-        SimGroup group = new SimGroup("g" + number, shape.kind(), shape.policy(), shape.members(), this);
+        SimGroup group = new SimGroup("g" + number, config.kind(), config.policy(), config.members(), this);
         groups.add(group);
-        for (int i = 1; i <= shape.members(); i++) {
+        for (int i = 1; i <= config.members(); i++) {
             String name = (char) ('a' + i - 1) + number;
-            Chance own = chance.split(name);
-            SimServer server = new SimServer(name, i, shape.members(), group, timeline, network, own);
+            SeededRandom rng = random.split(name);
+            SimServer server = new SimServer(name, i, config.members(), group, eventQueue, network, rng);
             String site = "s" + (1 + (i - 1) % 3);
             sites.put(name, site);
             group.servers.add(server);
-            group.agents.add(new SimAgent(server, site, this, own.split("agent")));
+            group.agents.add(new SimAgent(server, site, this, rng.split("agent")));
         }
     }
 
     /** True for a fleet that has the usual limits of storms. Its clients write less often, or it couldn't be played. */
-    boolean large() {
-        return shape.groups() > 10;
+    boolean isLarge() {
+        return config.groups() > 10;
     }
 
     /** Takes a released group over. These masters play the other cluster too: they know nothing of the group but its agents' reports. */
     void takeOver(SimGroup group) {
-        if (truth.newest().expectedGroup(group.name) != null) {
+        if (invariants.latestState().registeredGroup(group.name) != null) {
             command(new Command.TakeOverGroup(group.name, true, "person", "it moves"));
             return;
         }
-        TreeSet<Endpoint> addresses = new TreeSet<>();
+        TreeSet<HostPort> addresses = new TreeSet<>();
         group.servers.forEach(server -> addresses.add(server.address));
-        command(new Command.ExpectGroup(
+        command(new Command.RegisterGroup(
                 group.kind.toString(),
                 group.kind,
                 addresses,
@@ -156,12 +158,15 @@ final class World {
     void start() {
         masters.forEach(SimMaster::start);
         for (SimGroup group : groups) {
-            SimServer head = group.servers.get(0);
+            SimServer primary = group.servers.get(0);
             for (SimServer server : group.servers) {
                 server.boot(1);
-                boolean first = server == head;
-                server.configured(first ? null : head.address, first && shape.open() >= 0, first ? shape.open() : 0);
-                clients(server, chance.split("client-" + server.name));
+                boolean first = server == primary;
+                server.configure(
+                        first ? null : primary.address,
+                        first && config.initialAcks() >= 0,
+                        first ? config.initialAcks() : 0);
+                scheduleWrites(server, random.split("client-" + server.name));
             }
             group.agents.forEach(SimAgent::start);
         }
@@ -170,69 +175,74 @@ final class World {
         }
     }
 
-    private void clients(SimServer server, Chance own) {
-        timeline.after(large() ? own.millis(50, 250) : own.millis(5, 25), () -> {
+    private void scheduleWrites(SimServer server, SeededRandom rng) {
+        eventQueue.schedule(isLarge() ? rng.millis(50, 250) : rng.millis(5, 25), () -> {
             server.write();
-            clients(server, own);
+            scheduleWrites(server, rng);
         });
     }
 
-    long wallMillis() {
-        return 1_700_000_000_000L + timeline.now() / 1_000_000;
+    long timestampMillis() {
+        return 1_700_000_000_000L + eventQueue.now() / 1_000_000;
     }
 
-    void count(String what) {
-        counts.merge(what, 1L, Long::sum);
+    void count(String event) {
+        counts.merge(event, 1L, Long::sum);
     }
 
-    void heartbeat(SimAgent agent, List<SimMaster> receivers, Heartbeat heartbeat) {
+    void sendHeartbeat(SimAgent agent, List<SimMaster> receivers, Heartbeat heartbeat) {
         for (SimMaster master : receivers) {
-            int life = master.life();
+            int incarnation = master.incarnation();
             String from = agent.server.name;
-            network.connected(
+            network.send(
                     from,
                     master.name,
-                    () -> master.arrive(life, () -> {
-                        master.heard(agent, heartbeat);
+                    () -> master.deliver(incarnation, () -> {
+                        master.onHeartbeat(agent, heartbeat);
                     }));
         }
     }
 
-    void answer(SimMaster master, SimAgent agent, Answer answer) {
+    void sendResponse(SimMaster master, SimAgent agent, HeartbeatResponse response) {
         String to = agent.server.name;
-        int sentAfter = restores;
-        network.connected(master.name, to, () -> {
-            if (sentAfter != restores) {
+        int restoresAtSend = restores;
+        network.send(master.name, to, () -> {
+            if (restoresAtSend != restores) {
                 return;
             }
-            int life = agent.life();
-            agent.arrive(life, () -> agent.answered(master, answer));
+            int incarnation = agent.incarnation();
+            agent.deliver(incarnation, () -> agent.onResponse(master, response));
         });
     }
 
     /** Sends an agent's request to another agent of its group. The answer comes back the same way. */
-    void request(SimAgent from, SimAgent to, PeerRequest request) {
-        String asking = from.server.name;
-        String asked = to.server.name;
-        network.connected(
-                asking,
-                asked,
-                () -> to.arrive(to.life(), () -> {
-                    PeerAnswer answer = to.asked(request);
-                    network.connected(asked, asking, () -> from.arrive(from.life(), () -> from.peerAnswered(answer)));
+    void sendPeerRequest(SimAgent from, SimAgent to, PeerLeaseRequest request) {
+        String requester = from.server.name;
+        String grantor = to.server.name;
+        network.send(
+                requester,
+                grantor,
+                () -> to.deliver(to.incarnation(), () -> {
+                    PeerLeaseResponse response = to.onPeerRequest(request);
+                    network.send(
+                            grantor,
+                            requester,
+                            () -> from.deliver(from.incarnation(), () -> from.onPeerResponse(response)));
                 }));
     }
 
     /** Starts the server again after a while, as its own supervisor does. */
     void supervise(SimServer server) {
-        long delay = calm || recovery.percent(70) ? recovery.millis(100, 2_000) : recovery.millis(2_000, 8_000);
-        timeline.after(delay, () -> bootIfDown(server));
+        long delay = healed || recoveryRandom.percent(70)
+                ? recoveryRandom.millis(100, 2_000)
+                : recoveryRandom.millis(2_000, 8_000);
+        eventQueue.schedule(delay, () -> bootIfDown(server));
     }
 
     void bootIfDown(SimServer server) {
-        if (!server.up()) {
-            server.boot(recovery.millis(30, 400));
-            timeline.note("server " + server.name + " starts as " + server.instance());
+        if (!server.isUp()) {
+            server.boot(recoveryRandom.millis(30, 400));
+            eventQueue.log("server " + server.name + " starts as " + server.instance());
         }
     }
 
@@ -240,7 +250,7 @@ final class World {
     SimMaster leader() {
         SimMaster best = null;
         for (SimMaster master : masters) {
-            if (master.leads() && !master.frozen() && (best == null || master.term() > best.term())) {
+            if (master.isLeader() && !master.isFrozen() && (best == null || master.term() > best.term())) {
                 best = master;
             }
         }
@@ -248,82 +258,83 @@ final class World {
     }
 
     @Nullable
-    Outcome command(Command command) {
+    CommandOutcome command(Command command) {
         SimMaster leader = leader();
         // A command overrides the protection of a log that may be outdated, so operators wait until the members are
         // back.
-        if (leader == null || (restores > 0 && !calm)) {
+        if (leader == null || (restores > 0 && !healed)) {
             return null;
         }
-        Outcome outcome = leader.command(command);
+        CommandOutcome outcome = leader.command(command);
         count("command-" + command.getClass().getSimpleName() + (outcome.entry() == null ? "-refused" : ""));
-        timeline.note("command " + command + ": " + outcome.sentence());
+        eventQueue.log("command " + command + ": " + outcome.message());
         return outcome;
     }
 
     /** The obstacles for a group, as the leader's rules explain them. */
-    String why(SimGroup group) {
+    String explain(SimGroup group) {
         SimMaster leader = leader();
         if (leader == null) {
             return "no leader";
         }
         StringBuilder text = new StringBuilder();
-        for (Explanation next : leader.arbiter().why(group.name, leader.clock(), wallMillis())) {
-            if (!next.outcome().equals("passes") && !next.outcome().equals("not asked")) {
-                text.append(next.rule())
+        for (Explanation explanation : leader.arbiter().explain(group.name, leader.clock(), timestampMillis())) {
+            if (!explanation.outcome().equals("passes")
+                    && !explanation.outcome().equals("not asked")) {
+                text.append(explanation.rule())
                         .append(' ')
-                        .append(next.outcome())
+                        .append(explanation.outcome())
                         .append(": ")
-                        .append(next.sentence());
+                        .append(explanation.message());
             }
         }
         return text.toString();
     }
 
     /** The explanation of rule MEMBER_JOINS, as {@code hactl why} shows it. */
-    String whyNotJoined(SimGroup group) {
+    String explainJoin(SimGroup group) {
         SimMaster leader = leader();
         return leader == null
                 ? ""
-                : leader.arbiter().why(group.name, leader.clock(), wallMillis()).stream()
-                        .filter(next -> next.rule() == Rule.MEMBER_JOINS)
-                        .map(Explanation::sentence)
+                : leader.arbiter().explain(group.name, leader.clock(), timestampMillis()).stream()
+                        .filter(explanation -> explanation.rule() == Rule.MEMBER_JOINS)
+                        .map(Explanation::message)
                         .findFirst()
                         .orElse("");
     }
 
     @Nullable
     Group committed(SimGroup group) {
-        ClusterState state = truth.newest();
+        ClusterState state = invariants.latestState();
         return state.group(group.name);
     }
 
-    static String describe(Entry entry) {
+    static String describe(LogEntry entry) {
         String kind = entry.getClass().getSimpleName();
         if (entry instanceof SwitchEntries.SwitchStarted e) {
             return kind + " " + e.group() + " from epoch " + e.baseEpoch() + " " + e.trigger()
-                    + (e.planned() ? " planned" : "") + (e.target() == null ? "" : " to " + e.target())
+                    + (e.switchover() ? " planned" : "") + (e.target() == null ? "" : " to " + e.target())
                     + (e.acceptDataLoss() ? " accepting data loss" : "");
         }
-        if (entry instanceof SwitchEntries.CandidateChosen e) {
+        if (entry instanceof SwitchEntries.CandidateSelected e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.candidate() + ": " + e.proof();
         }
         if (entry instanceof MemberEntries.MemberJoined e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " "
                     + e.member().name();
         }
-        if (entry instanceof MemberEntries.MemberAway e) {
+        if (entry instanceof MemberEntries.MemberOutOfSync e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.member();
         }
-        if (entry instanceof PromiseEntries.UnmanagedAcksChanged e) {
+        if (entry instanceof PolicyEntries.UnmanagedAcksChanged e) {
             return kind + " " + e.group() + " epoch " + e.epoch() + ": " + e.evidence();
         }
-        if (entry instanceof PromiseEntries.AcknowledgersChanged e) {
-            return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.acknowledgers();
+        if (entry instanceof PolicyEntries.RequiredAcksChanged e) {
+            return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.requiredAcks();
         }
         if (entry instanceof MemberEntries.GroupAdopted e) {
-            return kind + " " + e.group() + " " + e.start().primary() + " acknowledgers "
-                    + e.start().acknowledgers();
+            return kind + " " + e.group() + " " + e.initial().primary() + " acknowledgers "
+                    + e.initial().requiredAcks();
         }
         return kind + " " + entry.group();
     }

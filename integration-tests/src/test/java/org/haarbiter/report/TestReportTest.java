@@ -24,13 +24,13 @@ class TestReportTest {
     private Path home = Path.of("");
 
     @BeforeEach
-    void twoTestsPass() throws IOException {
-        write("surefire", "QuickTest", 0.5, "<testcase name=\"a\"/><testcase name=\"b\"/>");
+    void writeTwoPassingTests() throws IOException {
+        writeReport("surefire", "QuickTest", 0.5, "<testcase name=\"a\"/><testcase name=\"b\"/>");
     }
 
     @Test
-    void countsTheTestsOfBothPluginsAndListsTheSlowestClassFirst() throws IOException {
-        write("failsafe", "SlowIT", 61.2, "<testcase name=\"c\"><system-out>text</system-out></testcase>");
+    void countsTestsOfBothPluginsAndListsSlowestClassFirst() throws IOException {
+        writeReport("failsafe", "SlowIT", 61.2, "<testcase name=\"c\"><system-out>text</system-out></testcase>");
 
         TestReport report = report("[INFO] Running org.haarbiter.SlowIT\n");
 
@@ -46,14 +46,14 @@ class TestReportTest {
     }
 
     @Test
-    void listsEveryFailureWithItsReportAndTheEvidenceThatWasKept() throws IOException {
-        write("failsafe", "BrokenIT", 1, """
+    void listsEveryFailureWithReportAndRetainedLogs() throws IOException {
+        writeReport("failsafe", "BrokenIT", 1, """
                 <testcase name="lost"><failure message="&#10;expected: 0&#10; but was: 2" type="AssertionError"/></testcase>
                 <testcase name=""><error type="java.io.IOException"/></testcase>""");
-        Path kept = Files.createDirectory(home.resolve("kept"));
+        Path keptDir = Files.createDirectory(home.resolve("kept"));
 
         TestReport report = report("evidence is kept in %s if this fails\nevidence is kept in %s if this fails\n"
-                .formatted(kept, home.resolve("deleted")));
+                .formatted(keptDir, home.resolve("deleted")));
 
         assertThat(report.succeeded()).isFalse();
         assertThat(report.text())
@@ -61,14 +61,14 @@ class TestReportTest {
                         "BrokenIT.lost: expected: 0 but was: 2",
                         "BrokenIT: java.io.IOException",
                         "module/target/failsafe-reports/TEST-BrokenIT.xml",
-                        kept.toString())
+                        keptDir.toString())
                 .doesNotContain("deleted")
                 .endsWith("\n2 passed, 2 failed, 0 skipped\n");
     }
 
     @Test
-    void aSkipIsExpectedIfThePrerequisiteIsMissing() throws IOException {
-        write("failsafe", "CutIT", 1, NEEDS_ROOT);
+    void skipIsExpectedIfPrerequisiteIsMissing() throws IOException {
+        writeReport("failsafe", "CutIT", 1, NEEDS_ROOT);
 
         TestReport report = report("", Prerequisite.ROOT);
 
@@ -79,8 +79,8 @@ class TestReportTest {
     }
 
     @Test
-    void theSameSkipFailsTheRunIfOnlyAnotherPrerequisiteIsMissing() throws IOException {
-        write("failsafe", "CutIT", 1, NEEDS_ROOT);
+    void skipFailsRunIfOnlyAnotherPrerequisiteIsMissing() throws IOException {
+        writeReport("failsafe", "CutIT", 1, NEEDS_ROOT);
 
         TestReport report = report("", Prerequisite.IPV6);
 
@@ -89,8 +89,8 @@ class TestReportTest {
     }
 
     @Test
-    void aDisabledTestFailsTheRun() throws IOException {
-        write("surefire", "OffTest", 0, "<testcase name=\"a\"><skipped message=\"flaky\"/></testcase>");
+    void disabledTestFailsRun() throws IOException {
+        writeReport("surefire", "OffTest", 0, "<testcase name=\"a\"><skipped message=\"flaky\"/></testcase>");
 
         TestReport report = report("", Prerequisite.values());
 
@@ -99,8 +99,8 @@ class TestReportTest {
     }
 
     @Test
-    void aClassThatSkipsItselfInBeforeAllFailsTheRun() throws IOException {
-        write("surefire", "AbortedTest", 0, "");
+    void classSkippedInBeforeAllFailsRun() throws IOException {
+        writeReport("surefire", "AbortedTest", 0, "");
 
         TestReport report = report("", Prerequisite.values());
 
@@ -109,7 +109,7 @@ class TestReportTest {
     }
 
     @Test
-    void aClassThatStartsAndLeavesNoReportHasFailed() throws IOException {
+    void startedClassWithoutReportCountsAsFailed() throws IOException {
         TestReport report = report("[INFO] Running org.haarbiter.QuickTest\n[INFO] Running org.haarbiter.CrashIT\n");
 
         assertThat(report.succeeded()).isFalse();
@@ -117,8 +117,8 @@ class TestReportTest {
     }
 
     @Test
-    void aTruncatedReportFailsTheRun() throws IOException {
-        write("surefire", "CutOffTest", 0, "<testcase");
+    void truncatedReportFailsRun() throws IOException {
+        writeReport("surefire", "CutOffTest", 0, "<testcase");
 
         TestReport report = report("");
 
@@ -127,7 +127,7 @@ class TestReportTest {
     }
 
     @Test
-    void anErrorOutsideTheTestsFailsTheRun() throws IOException {
+    void errorOutsideTestsFailsRun() throws IOException {
         TestReport report = new TestReport(home, Tier.FULL, "", List.of("The build failed."), Set.of());
 
         assertThat(report.succeeded()).isFalse();
@@ -135,7 +135,7 @@ class TestReportTest {
     }
 
     @Test
-    void aRunWithoutTestsFails() throws IOException {
+    void runWithoutTestsFails() throws IOException {
         TestReport report =
                 new TestReport(Files.createDirectory(home.resolve("empty")), Tier.FULL, "", List.of(), Set.of());
 
@@ -144,13 +144,13 @@ class TestReportTest {
     }
 
     @Test
-    void aClassOfTheTierThatDidNotRunFailsTheRun() throws IOException {
-        source("QuickTest", "class QuickTest {}");
-        source("OmittedTest", "class OmittedTest {}");
-        source("Contract", "abstract class Contract<S extends Server> {\n    @Tag(\"gate\") void a() {}\n}");
-        source("EngineIT", "class EngineIT extends Contract<Redis> {}");
-        source("NewestIT", "@Tag(\"full-only\")\nclass NewestIT extends Contract<Redis> {}");
-        source("UntaggedIT", "class UntaggedIT {}");
+    void omittedClassOfTierFailsRun() throws IOException {
+        writeSource("QuickTest", "class QuickTest {}");
+        writeSource("OmittedTest", "class OmittedTest {}");
+        writeSource("Contract", "abstract class Contract<S extends Server> {\n    @Tag(\"gate\") void a() {}\n}");
+        writeSource("EngineIT", "class EngineIT extends Contract<Redis> {}");
+        writeSource("NewestIT", "@Tag(\"full-only\")\nclass NewestIT extends Contract<Redis> {}");
+        writeSource("UntaggedIT", "class UntaggedIT {}");
 
         TestReport gate = new TestReport(home, Tier.GATE, "", List.of(), Set.of());
 
@@ -159,7 +159,7 @@ class TestReportTest {
         assertThat(report("").text()).contains(": EngineIT, NewestIT, OmittedTest, UntaggedIT\n");
     }
 
-    private void source(String name, String text) throws IOException {
+    private void writeSource(String name, String text) throws IOException {
         Path directory = Files.createDirectories(home.resolve("module/src/test/java/org/haarbiter"));
         Files.writeString(directory.resolve(name + ".java"), text);
     }
@@ -168,7 +168,7 @@ class TestReportTest {
         return new TestReport(home, Tier.FULL, log, List.of(), Set.of(missing));
     }
 
-    private void write(String plugin, String name, double seconds, String tests) throws IOException {
+    private void writeReport(String plugin, String name, double seconds, String tests) throws IOException {
         Path directory = Files.createDirectories(home.resolve("module/target/" + plugin + "-reports"));
         Files.writeString(
                 directory.resolve("TEST-" + name + ".xml"),

@@ -10,18 +10,18 @@ class SeedsTest {
     private static final int SEEDS = Integer.getInteger("seeds", 200);
 
     @Test
-    void noHistoryBreaksAnInvariantAndAllMakeProgress() throws InterruptedException {
-        assertThat(Simulate.many(1, 1, SEEDS, 0, System.out))
+    void everySeedKeepsInvariantsAndMakesProgress() throws InterruptedException {
+        assertThat(SimulatorMain.runSeeds(1, 1, SEEDS, 0, System.out))
                 .as("every one of %s seeds is clean", SEEDS)
                 .isTrue();
     }
 
     @Test
-    void stormsWithSeveralLeadersAndMovingGroupsBreakNone() throws InterruptedException {
-        assertThat(Simulate.many(1, 1, SEEDS / 20, 3, System.out))
+    void massFailuresAndGroupMovesKeepInvariants() throws InterruptedException {
+        assertThat(SimulatorMain.runSeeds(1, 1, SEEDS / 20, 3, System.out))
                 .as("small fleets")
                 .isTrue();
-        assertThat(Simulate.many(1, 1, 1, SEEDS / 10, System.out))
+        assertThat(SimulatorMain.runSeeds(1, 1, 1, SEEDS / 10, System.out))
                 .as("a larger one")
                 .isTrue();
     }

@@ -4,21 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Map;
 import java.util.Objects;
-import org.haarbiter.master.core.hearing.WhenArbiterLost;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.words.PositionKind;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** The arbiter's death is not the database's death: many histories in which all masters end, and nothing else goes wrong. */
 class WithoutMastersTest {
     private static final long SECOND = 1_000_000_000L;
-    private static final long WITHOUT = 10 * SECOND;
+    private static final long OUTAGE_NANOS = 10 * SECOND;
 
     /** Longer than any hiccup of the simulated network, and far shorter than a lease. */
-    private static final long QUIET = SECOND / 2;
+    private static final long MAX_WRITE_GAP_NANOS = SECOND / 2;
 
     @ParameterizedTest
     @CsvSource({
@@ -27,84 +27,88 @@ class WithoutMastersTest {
         "MARIADB_GTID, LOSSLESS, 4",
         "MARIADB_GTID, AVAILABLE, 2"
     })
-    void writesGoOnByThePermissionOfThePeers(PositionKind kind, Durability durability, int members) {
+    void writesContinueUnderPeerLease(PositionKind kind, Durability durability, int members) {
         for (int seed = 1; seed <= 20; seed++) {
-            World world = started(seed, kind, durability, members, WhenArbiterLost.HOLD);
+            World world = startWorld(seed, kind, durability, members, QuorumLossPolicy.HOLD);
             SimGroup group = world.groups.get(0);
             settle(world, group, true);
             world.masters.forEach(master -> master.stop("killed"));
-            long switches = switches(world);
-            long end = world.timeline.now() + WITHOUT;
-            while (world.timeline.now() < end) {
-                run(world, world.timeline.now() + SECOND / 10);
-                assertThat(world.truth.notWell(group, world.timeline.now() - QUIET))
+            long switchCount = switchCount(world);
+            long deadline = world.eventQueue.now() + OUTAGE_NANOS;
+            while (world.eventQueue.now() < deadline) {
+                run(world, world.eventQueue.now() + SECOND / 10);
+                assertThat(world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS))
                         .as("what is wrong, seed %s", seed)
                         .isNull();
             }
             world.masters.forEach(SimMaster::start);
-            run(world, world.timeline.now() + 5 * SECOND);
-            assertThat(world.truth.notWell(group, world.timeline.now() - QUIET))
+            run(world, world.eventQueue.now() + 5 * SECOND);
+            assertThat(world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS))
                     .as("what is wrong once masters are back, seed %s", seed)
                     .isNull();
-            assertThat(switches(world)).as("switches, seed %s", seed).isEqualTo(switches);
+            assertThat(switchCount(world)).as("switches, seed %s", seed).isEqualTo(switchCount);
         }
     }
 
     @ParameterizedTest
     @CsvSource({"HOLD", "FENCE"})
-    void aPrimaryIsFencedWhereItsPeersCannotBeAskedOrThePolicySaysSo(WhenArbiterLost policy) {
+    void primaryIsFencedIfPeerIsUnreachableOrPolicyIsFence(QuorumLossPolicy policy) {
         for (int seed = 1; seed <= 20; seed++) {
-            World world = started(seed, PositionKind.MYSQL_GTID, Durability.AVAILABLE, 3, policy);
+            World world = startWorld(seed, PositionKind.MYSQL_GTID, Durability.AVAILABLE, 3, policy);
             SimGroup group = world.groups.get(0);
-            settle(world, group, policy == WhenArbiterLost.HOLD);
+            settle(world, group, policy == QuorumLossPolicy.HOLD);
             SimServer primary = primary(world, group);
             world.masters.forEach(master -> master.stop("killed"));
-            if (policy == WhenArbiterLost.HOLD) {
-                SimServer cut = group.servers.get(group.servers.get(0) == primary ? 1 : 0);
-                world.network.cut(cut.name, primary.name, false);
+            if (policy == QuorumLossPolicy.HOLD) {
+                SimServer partitionedPeer = group.servers.get(group.servers.get(0) == primary ? 1 : 0);
+                world.network.cut(partitionedPeer.name, primary.name, false);
             }
-            run(world, world.timeline.now() + 2 * SECOND);
-            assertThat(primary.look().writable()).as("seed %s", seed).isFalse();
+            run(world, world.eventQueue.now() + 2 * SECOND);
+            assertThat(primary.probe().writable()).as("seed %s", seed).isFalse();
             world.network.heal();
-            run(world, world.timeline.now() + 3 * SECOND);
-            assertThat(primary.look().writable())
+            run(world, world.eventQueue.now() + 3 * SECOND);
+            assertThat(primary.probe().writable())
                     .as("it opens again where all its peers permit it, seed %s", seed)
-                    .isEqualTo(policy == WhenArbiterLost.HOLD);
+                    .isEqualTo(policy == QuorumLossPolicy.HOLD);
         }
     }
 
-    private static World started(
-            int seed, PositionKind kind, Durability durability, int members, WhenArbiterLost whenArbiterLost) {
+    private static World startWorld(
+            int seed, PositionKind kind, Durability durability, int members, QuorumLossPolicy onQuorumLoss) {
         World world = new World(
-                new World.Shape(
+                new World.Config(
                         3,
                         members,
                         kind,
                         durability == Durability.LOSSLESS ? Policy.LOSSLESS : Policy.AVAILABLE,
                         durability != Durability.LOSSLESS,
                         -1,
-                        whenArbiterLost,
+                        onQuorumLoss,
                         1,
                         false),
-                new Chance(seed).split("world"),
+                new SeededRandom(seed).split("world"),
                 false);
-        world.calm = true;
+        world.healed = true;
         world.start();
         return world;
     }
 
-    private static void settle(World world, SimGroup group, boolean peers) {
-        long limit = world.timeline.now() + 30 * SECOND;
+    private static void settle(World world, SimGroup group, boolean requirePeers) {
+        long deadline = world.eventQueue.now() + 30 * SECOND;
         while (true) {
-            run(world, world.timeline.now() + SECOND);
+            run(world, world.eventQueue.now() + SECOND);
             Group committed = world.committed(group);
-            boolean known = committed != null && (!peers || !committed.peers().isEmpty());
-            if (known && world.truth.notWell(group, world.timeline.now() - QUIET) == null) {
+            boolean ready =
+                    committed != null && (!requirePeers || !committed.peers().isEmpty());
+            if (ready
+                    && world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS) == null) {
                 return;
             }
-            assertThat(world.timeline.now())
-                    .as("settles: %s", world.truth.notWell(group, world.timeline.now() - QUIET))
-                    .isLessThan(limit);
+            assertThat(world.eventQueue.now())
+                    .as(
+                            "settles: %s",
+                            world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS))
+                    .isLessThan(deadline);
         }
     }
 
@@ -112,12 +116,12 @@ class WithoutMastersTest {
         return group.server(Objects.requireNonNull(world.committed(group)).primary());
     }
 
-    private static long switches(World world) {
+    private static long switchCount(World world) {
         return Map.copyOf(world.counts).getOrDefault("SwitchStarted", 0L);
     }
 
-    private static void run(World world, long end) {
-        while (world.timeline.step(end)) {
+    private static void run(World world, long deadline) {
+        while (world.eventQueue.step(deadline)) {
             // Each event checks the invariants it could break.
         }
     }

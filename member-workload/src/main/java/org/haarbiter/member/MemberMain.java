@@ -23,33 +23,33 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.haarbiter.logging.Logging;
+import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
-import org.haarbiter.member.copies.Copies;
-import org.haarbiter.member.copies.Copy;
-import org.haarbiter.member.copies.CopyException;
-import org.haarbiter.member.copies.SearchCluster;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
-import org.haarbiter.member.core.Bindings.Answer;
+import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
-import org.haarbiter.member.jobs.Audit;
-import org.haarbiter.member.jobs.Audit.Finding;
-import org.haarbiter.member.jobs.Audit.Stale;
-import org.haarbiter.member.jobs.Damage;
-import org.haarbiter.member.jobs.Governance;
-import org.haarbiter.member.jobs.Remarks;
-import org.haarbiter.member.jobs.Remarks.Remark;
-import org.haarbiter.member.jobs.Upkeep;
-import org.haarbiter.member.load.Entry;
-import org.haarbiter.member.load.Load;
-import org.haarbiter.member.load.Verdict;
-import org.haarbiter.member.store.Shards;
-import org.haarbiter.member.stream.Feed;
-import org.haarbiter.member.stream.RocketStream;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.member.derived.DerivedStore;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.derived.DerivedStores;
+import org.haarbiter.member.derived.SearchCluster;
+import org.haarbiter.member.jobs.AnomalyReport;
+import org.haarbiter.member.jobs.AnomalyReport.Anomaly;
+import org.haarbiter.member.jobs.AuditScheduler;
+import org.haarbiter.member.jobs.ConsistencyAudit;
+import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
+import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
+import org.haarbiter.member.jobs.CorruptionInjector;
+import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.load.LedgerChecker;
+import org.haarbiter.member.load.LedgerEntry;
+import org.haarbiter.member.load.LoadGenerator;
+import org.haarbiter.member.store.ShardStore;
+import org.haarbiter.member.stream.RocketMqTopic;
+import org.haarbiter.member.stream.StreamConsumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -76,11 +76,11 @@ import picocli.CommandLine.Spec;
             "3:a group or the service can't be reached"
         })
 public final class MemberMain implements Runnable {
-    private static final int COMMANDS_PATIENCE_MILLIS = 30_000;
-    private static final int SCHEMAS_AT_ONCE = 8;
-    private static final int WRONG = 1;
-    private static final int USAGE = 2;
-    private static final int UNREACHABLE = 3;
+    private static final int COMMAND_GRACE_MILLIS = 30_000;
+    private static final int SCHEMA_THREADS = 8;
+    private static final int EXIT_FAILED = 1;
+    private static final int EXIT_USAGE = 2;
+    private static final int EXIT_UNREACHABLE = 3;
 
     /** How answers are written. */
     enum Output {
@@ -91,7 +91,7 @@ public final class MemberMain implements Runnable {
     }
 
     /** How changes reach the copies. */
-    enum Way {
+    enum StreamMode {
         /** Changes go through the settings' {@code stream}, if there is one. */
         settings,
         /** Changes reach the copies within the service's process. */
@@ -111,11 +111,11 @@ public final class MemberMain implements Runnable {
     }
 
     /** Parses the kind of damage. */
-    static final class DamageWord implements CommandLine.ITypeConverter<Damage.Kind> {
+    static final class CorruptionKindConverter implements CommandLine.ITypeConverter<CorruptionInjector.Kind> {
         @Override
-        public Damage.Kind convert(String value) {
-            return Stream.of(Damage.Kind.values())
-                    .filter(kind -> kind.word().equals(value))
+        public CorruptionInjector.Kind convert(String value) {
+            return Stream.of(CorruptionInjector.Kind.values())
+                    .filter(kind -> kind.label().equals(value))
                     .findFirst()
                     .orElseThrow(() -> new CommandLine.TypeConversionException(
                             "'" + value + "' (must be two-members, without-owner, for-nobody or stale)"));
@@ -146,7 +146,7 @@ public final class MemberMain implements Runnable {
             description =
                     "local: the service updates caches and search clusters itself, without brokers (default: settings).",
             defaultValue = "settings")
-    private Way way = Way.settings;
+    private StreamMode streamMode = StreamMode.settings;
 
     /** Runs a command. */
     public static void main(String[] arguments) {
@@ -160,16 +160,16 @@ public final class MemberMain implements Runnable {
     /** Runs a command in this process, and returns its exit code. */
     public static int execute(String... arguments) {
         return new CommandLine(new MemberMain())
-                .setExecutionExceptionHandler((failure, line, parsed) -> {
+                .setExecutionExceptionHandler((failure, commandLine, parsed) -> {
                     System.err.println("member: " + failure.getMessage()
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
                     if (failure instanceof SettingsException || failure instanceof NoSuchFileException) {
-                        return USAGE;
+                        return EXIT_USAGE;
                     }
                     if (failure instanceof ShardException
-                            || failure instanceof CopyException
+                            || failure instanceof DerivedStoreException
                             || failure instanceof IOException) {
-                        return UNREACHABLE;
+                        return EXIT_UNREACHABLE;
                     }
                     throw failure;
                 })
@@ -185,39 +185,40 @@ public final class MemberMain implements Runnable {
 
     private MemberSettings settings() {
         MemberSettings settings = MemberSettings.read(config);
-        return way == Way.local ? settings.withoutStream() : settings;
+        return streamMode == StreamMode.local ? settings.withoutStream() : settings;
     }
 
-    private interface Work {
-        int run(MemberSettings settings, Shards shards, Bindings bindings, Copies copies)
-                throws ShardException, CopyException, IOException, InterruptedException;
+    private interface StoreAction {
+        int run(MemberSettings settings, ShardStore shards, Bindings bindings, DerivedStores stores)
+                throws ShardException, DerivedStoreException, IOException, InterruptedException;
     }
 
     /** Runs a command's work with long patience: unlike a request, it has no client waiting for an answer. */
-    private int patiently(Work work) throws ShardException, CopyException, IOException, InterruptedException {
-        return with(COMMANDS_PATIENCE_MILLIS, work);
+    private int withLongGrace(StoreAction action)
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
+        return withStores(COMMAND_GRACE_MILLIS, action);
     }
 
     /**
      * Runs the work with the shards and copies open.
      *
-     * @param patienceMillis how long to wait for a group that gives no answer; the settings' patience counts if it is longer
+     * @param graceMillis how long to wait for a group that gives no answer; the settings' patience counts if it is longer
      */
-    private int with(int patienceMillis, Work work)
-            throws ShardException, CopyException, IOException, InterruptedException {
+    private int withStores(int graceMillis, StoreAction action)
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
         MemberSettings settings = settings();
         if (settings.groups().isEmpty()) {
             throw new SettingsException(config + ": groups: missing (only 'member feed' needs none)", null);
         }
-        try (Shards shards = new Shards(
-                        settings, Math.max(patienceMillis, settings.access().patienceMillis()));
-                Copies copies = new Copies(settings)) {
-            return work.run(settings, shards, new Bindings(shards, MemberServer::unfinished), copies);
+        try (ShardStore shards = new ShardStore(
+                        settings, Math.max(graceMillis, settings.access().graceMillis()));
+                DerivedStores stores = new DerivedStores(settings)) {
+            return action.run(settings, shards, new Bindings(shards, MemberServer::logUnfinished), stores);
         }
     }
 
-    private void say(Object answer, String text) throws IOException {
-        System.out.println(output == Output.json ? new ObjectMapper().writeValueAsString(answer) : text);
+    private void print(Object response, String text) throws IOException {
+        System.out.println(output == Output.json ? new ObjectMapper().writeValueAsString(response) : text);
     }
 
     @Command(description = "Takes requests until it is told to end (docs/member.md has the calls).")
@@ -229,37 +230,37 @@ public final class MemberMain implements Runnable {
                             description =
                                     "All instances together audit the shards and copies so often (default: 86400).")
                     int auditSeconds)
-            throws ShardException, CopyException, IOException, InterruptedException {
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (auditSeconds < 1) {
-            throw wrong("--audit-every " + auditSeconds + " (must be 1 or more)");
+            throw usageError("--audit-every " + auditSeconds + " (must be 1 or more)");
         }
-        return with(0, (settings, shards, bindings, copies) -> {
-            try (RocketStream stream =
-                            settings.copies().stream() == null ? null : new RocketStream(settings.copies().stream());
-                    Upkeep upkeep = new Upkeep(settings, shards, bindings, copies, stream);
-                    MemberServer server = new MemberServer(settings, shards, bindings, copies, upkeep);
-                    Governance governance = new Governance(
+        return withStores(0, (settings, shards, bindings, stores) -> {
+            try (RocketMqTopic stream =
+                            settings.stores().stream() == null ? null : new RocketMqTopic(settings.stores().stream());
+                    OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, stream);
+                    MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
+                    AuditScheduler auditScheduler = new AuditScheduler(
                             shards,
-                            new Audit(settings, shards, bindings, copies),
-                            new Remarks(settings, shards),
+                            new ConsistencyAudit(settings, shards, bindings, stores),
+                            new AnomalyReport(settings, shards),
                             auditSeconds)) {
-                upkeep.start();
-                governance.start();
+                relay.start();
+                auditScheduler.start();
                 System.out.println("member: http://" + server.address());
-                awaitEnd();
+                awaitShutdown();
                 return 0;
             }
         });
     }
 
-    private static void awaitEnd() throws InterruptedException {
-        CountDownLatch end = new CountDownLatch(1);
-        Runtime.getRuntime().addShutdownHook(new Thread(end::countDown));
-        end.await();
+    private static void awaitShutdown() throws InterruptedException {
+        CountDownLatch shutdown = new CountDownLatch(1);
+        Runtime.getRuntime().addShutdownHook(new Thread(shutdown::countDown));
+        shutdown.await();
     }
 
-    private ParameterException wrong(String sentence) {
-        return new ParameterException(Objects.requireNonNull(spec).commandLine(), sentence);
+    private ParameterException usageError(String message) {
+        return new ParameterException(Objects.requireNonNull(spec).commandLine(), message);
     }
 
     @Command(
@@ -278,60 +279,63 @@ public final class MemberMain implements Runnable {
                                     "A cluster that was never fed begins with the oldest message that the brokers have. Without"
                                             + " shards it can't get what came before; load that in another way.")
                     boolean fromOldest)
-            throws CopyException, IOException, InterruptedException {
-        if (way == Way.local) {
-            throw wrong("--stream local (feed reads a broker's stream; 'member serve --stream local' needs no feed)");
+            throws DerivedStoreException, IOException, InterruptedException {
+        if (streamMode == StreamMode.local) {
+            throw usageError(
+                    "--stream local (feed reads a broker's stream; 'member serve --stream local' needs no feed)");
         }
         MemberSettings settings = settings();
-        MemberSettings.Stream from = settings.copies().stream();
-        if (from == null) {
+        MemberSettings.Stream streamSettings = settings.stores().stream();
+        if (streamSettings == null) {
             throw new SettingsException(config + ": stream: missing (must say where the messages are)", null);
         }
-        List<String> wanted = only == null ? List.of() : only;
-        try (Copies copies = new Copies(settings);
-                Shards shards = new Shards(settings, COMMANDS_PATIENCE_MILLIS);
-                RocketStream stream = new RocketStream(from)) {
-            for (String name : wanted) {
-                if (!copies.all().containsKey(name)) {
-                    throw wrong("--only " + name + " (must be of "
-                            + String.join(", ", copies.all().keySet()) + ")");
+        List<String> selected = only == null ? List.of() : only;
+        try (DerivedStores stores = new DerivedStores(settings);
+                ShardStore shards = new ShardStore(settings, COMMAND_GRACE_MILLIS);
+                RocketMqTopic stream = new RocketMqTopic(streamSettings)) {
+            for (String name : selected) {
+                if (!stores.all().containsKey(name)) {
+                    throw usageError("--only " + name + " (must be of "
+                            + String.join(", ", stores.all().keySet()) + ")");
                 }
             }
-            List<Feed> feeds = new ArrayList<>();
-            Feed.Gap gap = (lacking, begins) -> {
-                boolean all = !begins || !fromOldest || !settings.groups().isEmpty();
-                if (all) {
-                    fill(settings, shards, lacking, begins);
+            List<StreamConsumer> consumers = new ArrayList<>();
+            StreamConsumer.GapHandler gapHandler = (storeName, firstRun) -> {
+                boolean needsBackfill =
+                        !firstRun || !fromOldest || !settings.groups().isEmpty();
+                if (needsBackfill) {
+                    backfill(settings, shards, storeName, firstRun);
                 }
-                return all;
+                return needsBackfill;
             };
-            copies.all().forEach((name, copy) -> {
-                if (wanted.isEmpty() || wanted.contains(name)) {
-                    feeds.add(Feed.start(name, stream, copy, gap, Feed.PAUSE));
+            stores.all().forEach((name, store) -> {
+                if (selected.isEmpty() || selected.contains(name)) {
+                    consumers.add(StreamConsumer.start(name, stream, store, gapHandler, StreamConsumer.PAUSE));
                 }
             });
             System.out.println("member: feeds "
-                    + String.join(", ", wanted.isEmpty() ? copies.all().keySet() : wanted));
-            awaitEnd();
-            feeds.forEach(Feed::close);
+                    + String.join(", ", selected.isEmpty() ? stores.all().keySet() : selected));
+            awaitShutdown();
+            consumers.forEach(StreamConsumer::close);
             return 0;
         }
     }
 
     /** Has the service, which has the shards, send every member to a copy. */
-    private static void fill(MemberSettings settings, Shards shards, String copy, boolean begins) throws CopyException {
+    private static void backfill(MemberSettings settings, ShardStore shards, String store, boolean firstRun)
+            throws DerivedStoreException {
         if (settings.groups().isEmpty()) {
-            throw new CopyException(
-                    begins
+            throw new DerivedStoreException(
+                    firstRun
                             ? "the brokers have the first messages no more: load what they said in another way, then feed --from-oldest"
                             : "restore a newer snapshot of the other cluster into it, with its checkpoints");
         }
         try {
             for (Shard shard : settings.shards().shards()) {
-                shards.tellAll(shard, copy);
+                shards.requeueAll(shard, store);
             }
         } catch (ShardException e) {
-            throw new CopyException("the shards can't send everything again: " + e.getMessage(), e);
+            throw new DerivedStoreException("the shards can't send everything again: " + e.getMessage(), e);
         }
     }
 
@@ -339,47 +343,48 @@ public final class MemberMain implements Runnable {
             description =
                     "Makes the tables of each shard, the stream's topic and the search clusters' indices where they"
                             + " are missing; may be run again.")
-    int schema() throws ShardException, CopyException, IOException, InterruptedException {
-        List<String> statements = statements();
-        return patiently((settings, shards, bindings, copies) -> {
-            List<Shard> all = settings.shards().shards();
-            withEach(all, shards::check);
-            if (settings.copies().stream() != null) {
-                try (RocketStream stream = new RocketStream(settings.copies().stream())) {
+    int schema() throws ShardException, DerivedStoreException, IOException, InterruptedException {
+        List<String> statements = schemaStatements();
+        return withLongGrace((settings, shards, bindings, stores) -> {
+            List<Shard> allShards = settings.shards().shards();
+            forEachShard(allShards, shards::check);
+            if (settings.stores().stream() != null) {
+                try (RocketMqTopic stream = new RocketMqTopic(settings.stores().stream())) {
                     stream.create();
                 }
             }
-            for (Copy copy : copies.all().values()) {
-                if (copy instanceof SearchCluster cluster && settings.copies().search() != null) {
+            for (DerivedStore store : stores.all().values()) {
+                if (store instanceof SearchCluster cluster && settings.stores().search() != null) {
                     cluster.create(
                             "members",
-                            settings.copies().search().shards(),
-                            settings.copies().search().shardsOfANode());
+                            settings.stores().search().shards(),
+                            settings.stores().search().shardsPerNode());
                 }
             }
-            withEach(all, shard -> shards.apply(shard, statements));
-            say(all, all.size() + " shards are ready");
+            forEachShard(allShards, shard -> shards.applySchema(shard, statements));
+            print(allShards, allShards.size() + " shards are ready");
             return 0;
         });
     }
 
-    private interface Task {
-        void of(Shard shard) throws ShardException;
+    private interface ShardTask {
+        void run(Shard shard) throws ShardException;
     }
 
     /** Runs the task for each shard, several at once: each waits for disks most of the time. */
-    private static void withEach(List<Shard> all, Task task) throws ShardException, InterruptedException {
-        ExecutorService threads = Executors.newFixedThreadPool(SCHEMAS_AT_ONCE, work -> Threads.daemon("schema", work));
+    private static void forEachShard(List<Shard> shards, ShardTask task) throws ShardException, InterruptedException {
+        ExecutorService executor =
+                Executors.newFixedThreadPool(SCHEMA_THREADS, runnable -> Threads.daemon("schema", runnable));
         try {
-            List<Future<?>> ends = new ArrayList<>();
-            for (Shard shard : all) {
-                ends.add(threads.submit(() -> {
-                    task.of(shard);
+            List<Future<?>> futures = new ArrayList<>();
+            for (Shard shard : shards) {
+                futures.add(executor.submit(() -> {
+                    task.run(shard);
                     return shard;
                 }));
             }
-            for (Future<?> end : ends) {
-                Object unused = end.get();
+            for (Future<?> future : futures) {
+                Object unused = future.get();
             }
         } catch (ExecutionException e) {
             if (e.getCause() instanceof ShardException cause) {
@@ -390,11 +395,11 @@ public final class MemberMain implements Runnable {
             }
             throw new IllegalStateException("the tables can't be made: " + e.getCause(), e);
         } finally {
-            threads.shutdownNow();
+            executor.shutdownNow();
         }
     }
 
-    private static List<String> statements() throws IOException {
+    private static List<String> schemaStatements() throws IOException {
         try (InputStream in = Objects.requireNonNull(MemberMain.class.getResourceAsStream("schema.sql"))) {
             String sql = new String(in.readAllBytes(), StandardCharsets.UTF_8).replaceAll("(?m)^--.*\\n", "");
             return Stream.of(sql.split(";", -1))
@@ -423,47 +428,49 @@ public final class MemberMain implements Runnable {
             @Option(
                             names = "--plant",
                             paramLabel = "KIND",
-                            converter = DamageWord.class,
+                            converter = CorruptionKindConverter.class,
                             description =
                                     "Make a damaged account afterwards, so that one sees 'audit' find it: two-members,"
                                             + " without-owner, for-nobody or stale. Needs --config.")
-                    Damage.@Nullable Kind plant)
-            throws ShardException, CopyException, IOException, InterruptedException {
+                    CorruptionInjector.@Nullable Kind corruption)
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (reads < 0 || reads > 100) {
-            throw wrong("--reads " + reads + " (must be 0 to 100)");
+            throw usageError("--reads " + reads + " (must be 0 to 100)");
         }
         if (rate < 1 || rate > 100_000 || seconds < 1 || seconds > 86_400) {
-            throw wrong("--rate " + rate + ", --seconds " + seconds + " (must be 1 to 100000 and 1 to 86400)");
+            throw usageError("--rate " + rate + ", --seconds " + seconds + " (must be 1 to 100000 and 1 to 86400)");
         }
         if (url.getHost() == null || !Set.of("http", "https").contains(String.valueOf(url.getScheme()))) {
-            throw wrong("--url " + url + " (must be like http://127.0.0.1:8080)");
+            throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
         }
         if (!caller.matches("[!-~]{1,100}")) {
-            throw wrong("--caller '" + caller + "' (must be 1 to 100 characters of ASCII, without blanks)");
+            throw usageError("--caller '" + caller + "' (must be 1 to 100 characters of ASCII, without blanks)");
         }
         if (Files.isDirectory(ledger)
                 || !Files.isWritable(
                         Objects.requireNonNull(ledger.toAbsolutePath().getParent()))) {
-            throw wrong("--ledger " + ledger + " (must be a file in a directory that can be written)");
+            throw usageError("--ledger " + ledger + " (must be a file in a directory that can be written)");
         }
-        if (plant != null) {
+        if (corruption != null) {
             // Wrong settings are to show before the load, not after it.
-            MemberSettings given = settings();
-            if (plant == Damage.Kind.STALE
-                    && given.copies().caches().isEmpty()
-                    && given.copies().search() == null) {
-                throw wrong("--plant stale (needs 'caches' or 'search' in the settings)");
+            MemberSettings settings = settings();
+            if (corruption == CorruptionInjector.Kind.STALE
+                    && settings.stores().caches().isEmpty()
+                    && settings.stores().search() == null) {
+                throw usageError("--plant stale (needs 'caches' or 'search' in the settings)");
             }
         }
-        Load.Summary seen = new Load(url, caller, rate, reads, Duration.ofSeconds(seconds)).run(ledger);
-        say(seen, seen.sentence());
-        if (plant != null) {
-            int unused = patiently((settings, shards, bindings, copies) -> {
-                System.err.println("member: planted: " + new Damage(settings, shards, copies).plant(plant));
+        LoadGenerator.Summary summary =
+                new LoadGenerator(url, caller, rate, reads, Duration.ofSeconds(seconds)).run(ledger);
+        print(summary, summary.message());
+        if (corruption != null) {
+            int unused = withLongGrace((settings, shards, bindings, stores) -> {
+                System.err.println(
+                        "member: planted: " + new CorruptionInjector(settings, shards, stores).inject(corruption));
                 return 0;
             });
         }
-        return seen.broken() > 0 ? WRONG : seen.unknown() > 0 ? UNREACHABLE : 0;
+        return summary.violations() > 0 ? EXIT_FAILED : summary.unknown() > 0 ? EXIT_UNREACHABLE : 0;
     }
 
     @Command(description = "Compares what clients were told with the shards. Run it once no load is under way.")
@@ -475,35 +482,39 @@ public final class MemberMain implements Runnable {
                             paramLabel = "SECONDS",
                             defaultValue = "20",
                             description = "For the service to end what requests that died had begun (default: 20).")
-                    int wait)
-            throws ShardException, CopyException, IOException, InterruptedException {
+                    int waitSeconds)
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (!Files.isRegularFile(ledger)) {
-            throw wrong("--ledger " + ledger + " is no file (must be what 'member load' has written)");
+            throw usageError("--ledger " + ledger + " is no file (must be what 'member load' has written)");
         }
-        List<Entry> entries = Entry.read(ledger);
-        return patiently((settings, shards, bindings, copies) -> {
-            Verdict verdict = Verdict.of(
+        List<LedgerEntry> entries = LedgerEntry.read(ledger);
+        return withLongGrace((settings, shards, bindings, stores) -> {
+            LedgerChecker result = LedgerChecker.check(
                     entries,
                     settings.shards(),
                     shards,
-                    new Audit(settings, shards, bindings, copies),
-                    Duration.ofSeconds(wait));
-            say(verdict, verdict.toString());
-            return verdict.holds() ? 0 : WRONG;
+                    new ConsistencyAudit(settings, shards, bindings, stores),
+                    Duration.ofSeconds(waitSeconds));
+            print(result, result.toString());
+            return result.passed() ? 0 : EXIT_FAILED;
         });
     }
 
     /**
      * The findings of an audit.
      *
-     * @param mended the accounts that were mended
-     * @param left the accounts that were left as they were
+     * @param fixed the accounts that were mended
+     * @param unresolved the accounts that were left as they were
      * @param stale the members that are stale in copies
-     * @param staleMended whether the stale members are mended now
-     * @param reported the remarks, which break no rule
+     * @param staleFixed whether the stale members are mended now
+     * @param anomalies the remarks, which break no rule
      */
-    private record Audited(
-            List<Finding> mended, List<Finding> left, List<Stale> stale, boolean staleMended, List<Remark> reported) {}
+    private record AuditResult(
+            List<Finding> fixed,
+            List<Finding> unresolved,
+            List<StaleMember> stale,
+            boolean staleFixed,
+            List<Anomaly> anomalies) {}
 
     @Command(description = "Looks for accounts of which the shards say different things.")
     int audit(
@@ -511,58 +522,61 @@ public final class MemberMain implements Runnable {
             @Option(
                             names = "--wait",
                             paramLabel = "SECONDS",
-                            defaultValue = "" + Audit.SECOND_LOOK_SECONDS,
+                            defaultValue = "" + ConsistencyAudit.RECHECK_DELAY_SECONDS,
                             description =
                                     "Before it looks again at what it has found: a request that is under way looks the same (default: ${DEFAULT-VALUE}).")
-                    int wait)
-            throws ShardException, CopyException, IOException, InterruptedException {
-        return patiently((settings, shards, bindings, copies) -> {
-            Audit audit = new Audit(settings, shards, bindings, copies);
+                    int waitSeconds)
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
+        return withLongGrace((settings, shards, bindings, stores) -> {
+            ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, stores);
             List<String> lines = new ArrayList<>();
-            List<Stale> staleAtFirst = audit.stale();
-            List<Finding> found = audit.run();
-            if (!found.isEmpty() || !staleAtFirst.isEmpty()) {
-                TimeUnit.SECONDS.sleep(wait);
+            List<StaleMember> initiallyStale = audit.findStale();
+            List<Finding> findings = audit.run();
+            if (!findings.isEmpty() || !initiallyStale.isEmpty()) {
+                TimeUnit.SECONDS.sleep(waitSeconds);
             }
-            List<Stale> stale = new ArrayList<>();
-            for (Stale one : staleAtFirst) {
-                if (!audit.lasts(one)) {
+            List<StaleMember> stale = new ArrayList<>();
+            for (StaleMember item : initiallyStale) {
+                if (!audit.persists(item)) {
                     continue;
                 }
-                stale.add(one);
+                stale.add(item);
                 if (repair) {
-                    audit.repair(one);
+                    audit.repair(item);
                 }
-                lines.add("stale member " + one.member() + " in " + one.copy() + ": version " + one.kept()
-                        + ", and its shard has " + (one.kept() == one.version() ? "other accounts" : one.version())
+                lines.add("stale member " + item.member() + " in " + item.store() + ": version " + item.storedVersion()
+                        + ", and its shard has "
+                        + (item.storedVersion() == item.version() ? "other accounts" : item.version())
                         + (repair ? ": mended" : ""));
             }
-            List<Finding> mended = new ArrayList<>();
-            List<Finding> left = new ArrayList<>();
+            List<Finding> fixed = new ArrayList<>();
+            List<Finding> unresolved = new ArrayList<>();
             if (repair) {
-                audit.unlockAllBut(found);
+                audit.unlockAllExcept(findings);
             }
-            for (Finding finding : found) {
-                if (!audit.lasts(finding)) {
+            for (Finding finding : findings) {
+                if (!audit.persists(finding)) {
                     continue;
                 }
-                boolean done = repair && audit.repair(finding);
-                (done ? mended : left).add(finding);
-                Bindings.Owner owner = done ? null : shards.owner(finding.account());
-                String other =
-                        owner == null || owner.member() == finding.member() ? "" : " and member " + owner.member();
-                lines.add(finding.kind().word() + " " + finding.account() + ", member " + finding.member() + other
-                        + (done ? ": mended" : repair ? ": locked until 'member repair'" : ""));
+                boolean repaired = repair && audit.repair(finding);
+                (repaired ? fixed : unresolved).add(finding);
+                Bindings.Owner owner = repaired ? null : shards.owner(finding.account());
+                String otherOwner =
+                        owner == null || owner.memberOf() == finding.member() ? "" : " and member " + owner.memberOf();
+                lines.add(finding.kind().label() + " " + finding.account() + ", member " + finding.member() + otherOwner
+                        + (repaired ? ": mended" : repair ? ": locked until 'member repair'" : ""));
             }
-            List<Remark> reported = new Remarks(settings, shards).find();
-            reported.forEach(one -> lines.add(one.kind().word() + ": " + one.sentence()));
-            lines.add(mended.size() + left.size() + " accounts found, " + left.size() + " left as they are; "
+            List<Anomaly> anomalies = new AnomalyReport(settings, shards).find();
+            anomalies.forEach(item -> lines.add(item.kind().label() + ": " + item.message()));
+            lines.add(fixed.size() + unresolved.size() + " accounts found, " + unresolved.size() + " left as they are; "
                     + stale.size() + " stale in copies" + (repair && !stale.isEmpty() ? ", mended" : "")
-                    + (Math.max(staleAtFirst.size(), found.size()) < Audit.MOST
+                    + (Math.max(initiallyStale.size(), findings.size()) < ConsistencyAudit.MAX_FINDINGS
                             ? ""
                             : "; there may be more: run this again"));
-            say(new Audited(mended, left, stale, repair, reported), String.join(System.lineSeparator(), lines));
-            return left.isEmpty() && (repair || stale.isEmpty()) ? 0 : WRONG;
+            print(
+                    new AuditResult(fixed, unresolved, stale, repair, anomalies),
+                    String.join(System.lineSeparator(), lines));
+            return unresolved.isEmpty() && (repair || stale.isEmpty()) ? 0 : EXIT_FAILED;
         });
     }
 
@@ -573,30 +587,37 @@ public final class MemberMain implements Runnable {
             @Parameters(index = "0", paramLabel = "PLATFORM", description = "As audit says it.") String platform,
             @Parameters(index = "1", paramLabel = "ACCOUNT", description = "As audit says it.") String name,
             @Option(names = "--keep", required = true, paramLabel = "MEMBER", description = "Whose it is from now on.")
-                    long keep,
+                    long keptMember,
             @Option(names = "--take-from", required = true, paramLabel = "MEMBER", description = "Who has it, too.")
-                    long other,
+                    long takeFrom,
             @Option(names = "--reason", required = true, description = "For the table 'finding'.") String reason)
-            throws ShardException, CopyException, IOException, InterruptedException {
-        String problem = Account.problem(platform, name);
-        if (problem != null || keep == other) {
-            throw wrong(problem == null ? "--keep and --take-from " + keep + " (must be two members)" : problem);
+            throws ShardException, DerivedStoreException, IOException, InterruptedException {
+        String problem = Account.validationError(platform, name);
+        if (problem != null || keptMember == takeFrom) {
+            throw usageError(
+                    problem == null ? "--keep and --take-from " + keptMember + " (must be two members)" : problem);
         }
         Account account = new Account(platform, name);
-        return patiently((settings, shards, bindings, copies) -> {
-            for (long member : List.of(keep, other)) {
-                if (shards.look(member, account).result() != Result.BOUND) {
-                    throw wrong("member " + member + " hasn't " + account + " ('member audit' says who has)");
+        return withLongGrace((settings, shards, bindings, stores) -> {
+            for (long member : List.of(keptMember, takeFrom)) {
+                if (shards.lookup(member, account).result() != Result.BOUND) {
+                    throw usageError("member " + member + " hasn't " + account + " ('member audit' says who has)");
                 }
             }
-            Answer unused = bindings.unbind(other, account, UUID.randomUUID().toString());
-            if (!shards.restore(account, keep)) {
-                throw wrong(account + " belongs to a third member, or is being bound ('member audit' says to whom)");
+            BindResponse unused =
+                    bindings.unbind(takeFrom, account, UUID.randomUUID().toString());
+            if (!shards.restore(account, keptMember)) {
+                throw usageError(
+                        account + " belongs to a third member, or is being bound ('member audit' says to whom)");
             }
             shards.unlock(account);
-            shards.record(
-                    Audit.Kind.HELD_BY_TWO.word(), account, other, true, "member " + keep + " keeps it: " + reason);
-            say(account, account + " is member " + keep + "'s alone: " + reason);
+            shards.recordFinding(
+                    ConsistencyAudit.Kind.HELD_BY_TWO.label(),
+                    account,
+                    takeFrom,
+                    true,
+                    "member " + keptMember + " keeps it: " + reason);
+            print(account, account + " is member " + keptMember + "'s alone: " + reason);
             return 0;
         });
     }

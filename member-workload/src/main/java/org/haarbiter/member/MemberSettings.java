@@ -9,52 +9,52 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardMap;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.settings.SettingsReader;
-import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The settings from {@code conf/member.yaml}.
  *
  * @param listen where the service takes requests
- * @param names the host names by which clients ask the service, beside addresses; in lower case
+ * @param hostNames the host names by which clients ask the service, beside addresses; in lower case
  * @param access how the service reaches the groups
  * @param groups the groups, by their names in this file; empty if only copies are fed
  * @param shards the map from each key to its group and schema
- * @param copies where the copies of members are kept
+ * @param stores where the copies of members are kept
  * @param limits how often the service may be asked
  * @param callers the callers, by the name that they give
- * @param usual the thresholds beyond which an audit makes a report
+ * @param thresholds the thresholds beyond which an audit makes a report
  */
 public record MemberSettings(
-        Endpoint listen,
-        List<String> names,
+        HostPort listen,
+        List<String> hostNames,
         Access access,
         Map<String, Group> groups,
         ShardMap shards,
-        CopyTargets copies,
+        DerivedTargets stores,
         Limits limits,
         Map<String, Caller> callers,
-        Usual usual) {
+        AnomalyThresholds thresholds) {
     /**
      * How the service reaches the groups.
      *
      * @param dns the DNS servers that know the groups' names; empty for the system's servers
      * @param credentials the credentials of the account on all groups
      * @param ca the authority that issued the certificates of the groups' servers; null if servers aren't verified
-     * @param patienceMillis how long a request may wait for a group that fails over
+     * @param graceMillis how long a request may wait for a group that fails over
      * @param connections the most connections to each group; more requests wait for their turn
      */
     public record Access(
-            List<Endpoint> dns,
+            List<HostPort> dns,
             Credentials credentials,
             @Nullable Path ca,
-            int patienceMillis,
+            int graceMillis,
             int connections) {
         /** Copies the list. */
         public Access {
@@ -70,7 +70,7 @@ public record MemberSettings(
      * @param search null where there are no search clusters
      * @param stream null where the service brings changes to the copies itself
      */
-    public record CopyTargets(
+    public record DerivedTargets(
             String centre,
             Map<String, Cache> caches,
             @Nullable Search search,
@@ -79,8 +79,8 @@ public record MemberSettings(
     /** The stream's name in the outbox. */
     public static final String STREAM = "stream";
 
-    private static final int MOST_RATE = 1_000_000;
-    private static final Endpoint NOWHERE = new Endpoint("nowhere", 1);
+    private static final int MAX_RATE = 1_000_000;
+    private static final HostPort UNUSED_ADDRESS = new HostPort("nowhere", 1);
     private static final Pattern RANGE = Pattern.compile("(\\d{1,4})-(\\d{1,4})");
     private static final Pattern SERIES = Pattern.compile("[A-Za-z0-9.-]{0,200}\\{}[A-Za-z0-9.-]{0,200}");
     private static final Pattern SCHEMA = Pattern.compile("[A-Za-z0-9_]{1,40}");
@@ -90,14 +90,14 @@ public record MemberSettings(
     MemberSettings withoutStream() {
         return new MemberSettings(
                 listen,
-                names,
+                hostNames,
                 access,
                 groups,
                 shards,
-                new CopyTargets(copies.centre(), copies.caches(), copies.search(), null),
+                new DerivedTargets(stores.centre(), stores.caches(), stores.search(), null),
                 limits,
                 callers,
-                usual);
+                thresholds);
     }
 
     /**
@@ -106,9 +106,9 @@ public record MemberSettings(
      * @param writes the name that leads to its primary, and its port
      * @param reads a name that leads to replicas near this service, and their port; null where only the primary is read
      */
-    public record Group(Endpoint writes, @Nullable Endpoint reads) {
+    public record Group(HostPort writes, @Nullable HostPort reads) {
         static Group of(String writes, @Nullable String reads, int port) {
-            return new Group(new Endpoint(writes, port), reads == null ? null : new Endpoint(reads, port));
+            return new Group(new HostPort(writes, port), reads == null ? null : new HostPort(reads, port));
         }
     }
 
@@ -118,7 +118,7 @@ public record MemberSettings(
      * @param sentinels where the masters answer clients of Redis Sentinel
      * @param group the group's name in the arbiter
      */
-    public record Cache(List<Endpoint> sentinels, String group, Credentials credentials) {}
+    public record Cache(List<HostPort> sentinels, String group, Credentials credentials) {}
 
     /**
      * An Elasticsearch or OpenSearch cluster, which is fed directly and not by a name that leads elsewhere after a failover.
@@ -127,7 +127,7 @@ public record MemberSettings(
      * @param ca the authority that may issue the nodes' certificates; null for a cluster without TLS
      */
     public record Cluster(
-            List<Endpoint> nodes,
+            List<HostPort> nodes,
             @Nullable Credentials credentials,
             @Nullable Path ca) {}
 
@@ -137,21 +137,21 @@ public record MemberSettings(
      * @param index the index that holds the members, in each cluster
      * @param reads the name, kept by the arbiter, of the cluster that is asked
      * @param shards the number of shards of the index, when it is made
-     * @param shardsOfANode the most shards and replica shards on one node; -1 for any number
+     * @param shardsPerNode the most shards and replica shards on one node; -1 for any number
      */
-    public record Search(String index, Endpoint reads, Map<String, Cluster> clusters, int shards, int shardsOfANode) {}
+    public record Search(String index, HostPort reads, Map<String, Cluster> clusters, int shards, int shardsPerNode) {}
 
     /** A topic of RocketMQ. */
-    public record Stream(List<Endpoint> nameServers, String topic) {}
+    public record Stream(List<HostPort> nameServers, String topic) {}
 
     /**
      * The rate limits, in requests a second.
      *
-     * @param all the limit for all callers together
-     * @param others the limit for all callers that the settings don't name
-     * @param one the limit for the same member or account
+     * @param total the limit for all callers together
+     * @param otherCallers the limit for all callers that the settings don't name
+     * @param perSubject the limit for the same member or account
      */
-    public record Limits(int all, int others, int one) {}
+    public record Limits(int total, int otherCallers, int perSubject) {}
 
     /**
      * The settings of one caller.
@@ -159,15 +159,15 @@ public record MemberSettings(
      * @param rate requests a second
      * @param search the caller's own search name, instead of the common one; null for none
      */
-    public record Caller(int rate, @Nullable Endpoint search) {}
+    public record Caller(int rate, @Nullable HostPort search) {}
 
     /**
      * The usual behaviour of honest members.
      *
-     * @param accounts the most accounts of one member
-     * @param formerMembers the most members that give up the same account within 30 days
+     * @param maxAccounts the most accounts of one member
+     * @param maxFormerMembers the most members that give up the same account within 30 days
      */
-    public record Usual(int accounts, int formerMembers) {}
+    public record AnomalyThresholds(int maxAccounts, int maxFormerMembers) {}
 
     /** The name of a centre's cache, as people see it. */
     public static String cacheName(String centre) {
@@ -180,16 +180,16 @@ public record MemberSettings(
     }
 
     /** The outlets that must hear of each change: the stream, or each copy if there is no stream. */
-    public List<String> outlets() {
-        if (copies.stream() != null) {
+    public List<String> sinks() {
+        if (stores.stream() != null) {
             return List.of(STREAM);
         }
-        List<String> names = new ArrayList<>();
-        copies.caches().keySet().forEach(centre -> names.add(cacheName(centre)));
-        if (copies.search() != null) {
-            copies.search().clusters().keySet().forEach(cluster -> names.add(clusterName(cluster)));
+        List<String> sinks = new ArrayList<>();
+        stores.caches().keySet().forEach(centre -> sinks.add(cacheName(centre)));
+        if (stores.search() != null) {
+            stores.search().clusters().keySet().forEach(cluster -> sinks.add(clusterName(cluster)));
         }
-        return names;
+        return sinks;
     }
 
     /**
@@ -201,7 +201,7 @@ public record MemberSettings(
         return SettingsReader.file(file).read(MemberSettings::read);
     }
 
-    static MemberSettings read(Section root) {
+    static MemberSettings read(SettingsSection root) {
         List<Shard> buckets = new ArrayList<>(Collections.nCopies(ShardMap.BUCKETS, new Shard("", "")));
         TreeMap<String, Group> groups = new TreeMap<>();
         root.sectionMap("groups").forEach((name, section) -> {
@@ -212,16 +212,16 @@ public record MemberSettings(
             String range = section.string("buckets", RANGE, "FROM-TO, such as 0-2047");
             int schemas = section.intAt("schemas", 1, 1, ShardMap.BUCKETS);
             String prefix = section.string("schema-prefix", "member", SCHEMA, "letters, digits and '_'");
-            Matcher ends = RANGE.matcher(range);
-            int from = ends.matches() ? Integer.parseInt(ends.group(1)) : 0;
-            int to = ends.matches() ? Integer.parseInt(ends.group(2)) : 0;
-            boolean fits = from <= to && to < ShardMap.BUCKETS && schemas <= to - from + 1;
+            Matcher bounds = RANGE.matcher(range);
+            int from = bounds.matches() ? Integer.parseInt(bounds.group(1)) : 0;
+            int to = bounds.matches() ? Integer.parseInt(bounds.group(2)) : 0;
+            boolean valid = from <= to && to < ShardMap.BUCKETS && schemas <= to - from + 1;
             section.check(
-                    fits,
+                    valid,
                     "buckets",
                     range,
                     "must be within 0-" + (ShardMap.BUCKETS - 1) + ", with a bucket at least for each schema");
-            for (int bucket = from; fits && bucket <= to; bucket++) {
+            for (int bucket = from; valid && bucket <= to; bucket++) {
                 section.check(
                         buckets.get(bucket).group().isEmpty(),
                         "buckets",
@@ -247,7 +247,7 @@ public record MemberSettings(
                 .forEach((centre, section) -> caches.put(
                         centre,
                         new Cache(
-                                section.endpoints("sentinels", 1, 9),
+                                section.hostPorts("sentinels", 1, 9),
                                 section.groupName("group"),
                                 credentials(section))));
         String centre = caches.isEmpty() ? "" : root.name("centre");
@@ -261,38 +261,39 @@ public record MemberSettings(
                 .forEach((name, section) -> callers.put(
                         name,
                         new Caller(
-                                section.intAt("rate", 1, MOST_RATE),
-                                section.has("search") ? section.endpoint("search") : null)));
-        Section limits = root.section("limits");
-        Section audit = root.section("audit");
+                                section.intAt("rate", 1, MAX_RATE),
+                                section.has("search") ? section.hostPort("search") : null)));
+        SettingsSection limits = root.section("limits");
+        SettingsSection audit = root.section("audit");
         return new MemberSettings(
-                feedsOnly ? NOWHERE : root.endpoint("listen"),
+                feedsOnly ? UNUSED_ADDRESS : root.hostPort("listen"),
                 root.strings("names", 0, 99, HOST, "host names").stream()
                         .map(name -> name.toLowerCase(Locale.ROOT))
                         .toList(),
                 new Access(
-                        root.endpoints("dns", 0, 9),
+                        root.hostPorts("dns", 0, 9),
                         feedsOnly ? new Credentials("?", "?") : credentials(root),
                         root.has("ca-file") ? root.path("ca-file") : null,
                         root.intAt("patience-millis", 2_000, 0, 60_000),
                         root.intAt("connections", 24, 2, 100)),
                 Collections.unmodifiableMap(groups),
                 new ShardMap(buckets),
-                new CopyTargets(
+                new DerivedTargets(
                         centre,
                         Collections.unmodifiableMap(caches),
                         root.has("search") ? search(root.section("search")) : null,
                         root.has("stream") ? stream(root.section("stream")) : null),
                 new Limits(
-                        limits.intAt("all", 5_000, 1, MOST_RATE),
-                        limits.intAt("others", 5_000, 1, MOST_RATE),
-                        limits.intAt("one", 50, 1, MOST_RATE)),
+                        limits.intAt("all", 5_000, 1, MAX_RATE),
+                        limits.intAt("others", 5_000, 1, MAX_RATE),
+                        limits.intAt("one", 50, 1, MAX_RATE)),
                 Collections.unmodifiableMap(callers),
-                new Usual(audit.intAt("most-accounts", 10, 1, 1_000), audit.intAt("most-former-members", 2, 1, 1_000)));
+                new AnomalyThresholds(
+                        audit.intAt("most-accounts", 10, 1, 1_000), audit.intAt("most-former-members", 2, 1, 1_000)));
     }
 
     /** Reads a series of groups whose names differ only by a number. They share the buckets evenly. */
-    private static void series(Section section, List<Shard> buckets, Map<String, Group> groups) {
+    private static void series(SettingsSection section, List<Shard> buckets, Map<String, Group> groups) {
         int count = section.intAt("count", 1, ShardMap.BUCKETS);
         String writes = section.string("writes", SERIES, "a DNS name with {} in the place of the number");
         String reads = section.has("reads")
@@ -301,14 +302,14 @@ public record MemberSettings(
         int port = section.intAt("port", 3306, 1, 65_535);
         int schemas = section.intAt("schemas", 1, 1, ShardMap.BUCKETS);
         String prefix = section.string("schema-prefix", "member", SCHEMA, "letters, digits and '_'");
-        boolean fits = groups.isEmpty() && (long) count * schemas <= ShardMap.BUCKETS;
+        boolean valid = groups.isEmpty() && (long) count * schemas <= ShardMap.BUCKETS;
         section.check(
-                fits,
+                valid,
                 "count",
                 count,
                 "with 'schemas' at most " + ShardMap.BUCKETS + " in all, and no 'groups' besides");
         int digits = Integer.toString(count - 1).length();
-        for (int bucket = 0; fits && bucket < ShardMap.BUCKETS; bucket++) {
+        for (int bucket = 0; valid && bucket < ShardMap.BUCKETS; bucket++) {
             int schema = bucket * count * schemas / ShardMap.BUCKETS;
             String number = String.format("%0" + digits + "d", schema / schemas);
             groups.putIfAbsent(
@@ -318,33 +319,33 @@ public record MemberSettings(
         }
     }
 
-    private static Stream stream(Section section) {
-        return new Stream(section.endpoints("name-servers", 1, 9), section.name("topic", "members"));
+    private static Stream stream(SettingsSection section) {
+        return new Stream(section.hostPorts("name-servers", 1, 9), section.name("topic", "members"));
     }
 
-    private static Search search(Section section) {
+    private static Search search(SettingsSection section) {
         TreeMap<String, Cluster> clusters = new TreeMap<>();
         section.sectionMap("clusters")
-                .forEach((name, one) -> clusters.put(
+                .forEach((name, cluster) -> clusters.put(
                         name,
                         new Cluster(
-                                one.endpoints("nodes", 1, 99),
-                                one.has("credentials-file") ? credentials(one) : null,
-                                one.has("ca-file") ? one.path("ca-file") : null)));
+                                cluster.hostPorts("nodes", 1, 99),
+                                cluster.has("credentials-file") ? credentials(cluster) : null,
+                                cluster.has("ca-file") ? cluster.path("ca-file") : null)));
         section.check(!clusters.isEmpty(), "clusters", "none", "must name one at least");
         return new Search(
                 section.name("index", "members-1"),
-                section.endpoint(
+                section.hostPort(
                         "reads",
                         clusters.isEmpty()
-                                ? NOWHERE
+                                ? UNUSED_ADDRESS
                                 : clusters.firstEntry().getValue().nodes().get(0)),
                 Collections.unmodifiableMap(clusters),
                 section.intAt("shards", 1, 1, 1_024),
                 section.has("shards-per-node") ? section.intAt("shards-per-node", 1, 1_024) : -1);
     }
 
-    private static Credentials credentials(Section section) {
+    private static Credentials credentials(SettingsSection section) {
         Path file = section.path("credentials-file");
         try {
             return Credentials.read(file);

@@ -8,8 +8,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
-import org.haarbiter.settings.SettingsException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -18,11 +18,11 @@ class MemberSettingsTest {
     private Path directory = Path.of("");
 
     private MemberSettings read(String text) throws IOException {
-        secret("member-credentials.yaml");
+        writeCredentials("member-credentials.yaml");
         return MemberSettings.read(Files.writeString(directory.resolve("member.yaml"), text));
     }
 
-    private void secret(String name) throws IOException {
+    private void writeCredentials(String name) throws IOException {
         Path credentials = directory.resolve(name);
         Files.deleteIfExists(credentials);
         Files.createFile(
@@ -31,7 +31,7 @@ class MemberSettingsTest {
     }
 
     @Test
-    void theSampleHasSixteenShardsInTwoGroups() throws Exception {
+    void sampleHasSixteenShardsInTwoGroups() throws Exception {
         MemberSettings settings = read(Files.readString(Path.of("..", "conf", "member.yaml")));
         assertThat(settings.shards().shards())
                 .hasSize(16)
@@ -40,36 +40,36 @@ class MemberSettingsTest {
     }
 
     @Test
-    void aThousandGroupsAreAFewLines() throws Exception {
-        secret("cache-credentials.yaml");
+    void seriesDefinesThousandGroups() throws Exception {
+        writeCredentials("cache-credentials.yaml");
         MemberSettings settings = read(Files.readString(Path.of("..", "conf", "member-fleet.yaml")));
         assertThat(settings.shards().shards())
                 .hasSize(1_000)
                 .contains(new Shard("000", "member_0"), new Shard("999", "member_0"));
         assertThat(requireNonNull(settings.groups().get("042")).writes()).hasToString("members-042-rw.db.example:3306");
-        assertThat(settings.outlets()).containsExactly(MemberSettings.STREAM);
-        assertThat(requireNonNull(settings.copies().search()).clusters()).hasSize(3);
+        assertThat(settings.sinks()).containsExactly(MemberSettings.STREAM);
+        assertThat(requireNonNull(settings.stores().search()).clusters()).hasSize(3);
         assertThat(requireNonNull(settings.callers().get("marketing")).search())
                 .hasToString("marketing.db.example:9200");
     }
 
     @Test
-    void copiesAreFedWithoutGroups() throws Exception {
+    void feedOnlySettingsNeedNoGroups() throws Exception {
         MemberSettings settings = read("""
                 stream: {name-servers: ["127.0.0.1:9876"], topic: orders}
                 search: {index: orders-1, clusters: {north: {nodes: ["127.0.0.1:9200"]}}}
                 """);
         assertThat(settings.groups()).isEmpty();
-        assertThat(requireNonNull(settings.copies().stream()).topic()).isEqualTo("orders");
+        assertThat(requireNonNull(settings.stores().stream()).topic()).isEqualTo("orders");
     }
 
     @Test
-    void bucketsThatNobodyOrTwoHaveAreMistakes() {
-        String start = "listen: \"127.0.0.1:8080\"\ncredentials-file: member-credentials.yaml\ngroups:\n";
-        assertThatThrownBy(() -> read(start + "  a: {writes: a-rw.example, buckets: 0-100}\n"))
+    void rejectsUnassignedOrOverlappingBuckets() {
+        String prefix = "listen: \"127.0.0.1:8080\"\ncredentials-file: member-credentials.yaml\ngroups:\n";
+        assertThatThrownBy(() -> read(prefix + "  a: {writes: a-rw.example, buckets: 0-100}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("no group has bucket 101");
-        assertThatThrownBy(() -> read(start
+        assertThatThrownBy(() -> read(prefix
                         + "  a: {writes: a-rw.example, buckets: 0-4095}\n  b: {writes: b-rw.example, buckets: 7-8}\n"))
                 .hasMessageContaining("7 is that of a");
     }

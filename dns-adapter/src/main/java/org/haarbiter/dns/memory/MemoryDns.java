@@ -6,20 +6,20 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.ServerReading.Difference;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.WantedNames.AddressName;
-import org.haarbiter.words.Problem;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.VerificationResult.Difference;
 
 /** A zone in this process: for tests, and for set-ups without DNS ({@code dns: memory}). Thread-safe; never blocks. */
 public final class MemoryDns implements DnsProvider {
 
     /** How the zone answers. */
-    public enum Manner {
+    public enum Behavior {
         /** The zone answers normally. */
         ANSWERS,
         /** The zone doesn't answer; nothing changes. */
@@ -33,8 +33,8 @@ public final class MemoryDns implements DnsProvider {
     private final String zone;
     private final TreeMap<String, Long> epochs = new TreeMap<>();
     private final TreeMap<String, AddressName> names = new TreeMap<>();
-    private Manner manner = Manner.ANSWERS;
-    private long changes;
+    private Behavior behavior = Behavior.ANSWERS;
+    private long changeCount;
 
     /** An empty zone. */
     public MemoryDns(String zone) {
@@ -47,14 +47,14 @@ public final class MemoryDns implements DnsProvider {
     }
 
     /** Sets how the zone answers from now on. */
-    public synchronized void behave(Manner manner) {
-        this.manner = manner;
+    public synchronized void setBehavior(Behavior behavior) {
+        this.behavior = behavior;
     }
 
     /** The addresses that a client gets; empty where the name doesn't exist. */
     public synchronized List<String> addresses(String name) {
-        AddressName held = names.get(name);
-        return held == null ? List.of() : held.addresses();
+        AddressName stored = names.get(name);
+        return stored == null ? List.of() : stored.addresses();
     }
 
     /** The epoch that the zone holds at the given name; 0 where it holds none. */
@@ -63,91 +63,93 @@ public final class MemoryDns implements DnsProvider {
     }
 
     /** How many updates changed something, since the start. */
-    public synchronized long changes() {
-        return changes;
+    public synchronized long changeCount() {
+        return changeCount;
     }
 
     @Override
-    public synchronized PublishOutcome publish(WantedNames wanted, Duration limit) {
-        if (manner == Manner.UNREACHABLE) {
+    public synchronized PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+        if (behavior == Behavior.UNREACHABLE) {
             return new PublishOutcome(Result.UNKNOWN, name() + ": no answer");
         }
-        if (manner == Manner.REFUSES) {
+        if (behavior == Behavior.REFUSES) {
             return new PublishOutcome(Result.REFUSED, name() + " was told to refuse updates");
         }
         Set<String> seen = new TreeSet<>();
-        for (AddressName name : wanted.names()) {
-            if (!seen.add(name.name()) || name.name().equals(wanted.epochName())) {
+        for (AddressName name : desired.names()) {
+            if (!seen.add(name.name()) || name.name().equals(desired.epochName())) {
                 return new PublishOutcome(
                         Result.REFUSED,
-                        "name: " + name.name() + " (is listed twice for group " + wanted.group()
+                        "name: " + name.name() + " (is listed twice for group " + desired.group()
                                 + "; must be listed once)");
             }
         }
-        Long held = epochs.get(wanted.epochName());
-        if (held != null && held > wanted.epoch()) {
+        Long storedEpoch = epochs.get(desired.epochName());
+        if (storedEpoch != null && storedEpoch > desired.epoch()) {
             return new PublishOutcome(
                     Result.NEWER_EPOCH,
-                    wanted.epochName() + " holds epoch " + held + ", newer than " + wanted.epoch() + " of group "
-                            + wanted.group() + ". Nothing was changed",
-                    held);
+                    desired.epochName() + " holds epoch " + storedEpoch + ", newer than " + desired.epoch()
+                            + " of group " + desired.group() + ". Nothing was changed",
+                    storedEpoch);
         }
-        if (!differences(wanted).isEmpty()) {
-            changes++;
+        if (!differences(desired).isEmpty()) {
+            changeCount++;
         }
-        epochs.put(wanted.epochName(), wanted.epoch());
-        for (AddressName name : wanted.names()) {
+        epochs.put(desired.epochName(), desired.epoch());
+        for (AddressName name : desired.names()) {
             if (name.addresses().isEmpty()) {
                 names.remove(name.name());
             } else {
                 names.put(name.name(), name);
             }
         }
-        return manner == Manner.LOSES_ANSWERS
+        return behavior == Behavior.LOSES_ANSWERS
                 ? new PublishOutcome(Result.UNKNOWN, name() + ": no answer")
                 : new PublishOutcome(Result.PUBLISHED, "");
     }
 
     @Override
-    public synchronized List<ServerReading> readBack(WantedNames wanted, Duration limit) {
-        if (manner == Manner.UNREACHABLE) {
-            return List.of(new ServerReading(name(), ServerReading.State.UNREACHABLE, "no answer"));
+    public synchronized List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+        if (behavior == Behavior.UNREACHABLE) {
+            return List.of(new VerificationResult(name(), VerificationResult.State.UNREACHABLE, "no answer"));
         }
-        return List.of(ServerReading.of(name(), differences(wanted)));
+        return List.of(VerificationResult.of(name(), differences(desired)));
     }
 
     @Override
-    public synchronized List<Problem> warnings(WantedNames wanted, Duration limit) {
-        return switch (manner) {
+    public synchronized List<Problem> warnings(DesiredRecords desired, Duration timeout) {
+        return switch (behavior) {
             case UNREACHABLE -> List.of(DnsProvider.checkFailed(name() + ": no answer"));
             case REFUSES -> List.of(DnsProvider.checkFailed(name() + " was told to refuse updates"));
             case ANSWERS, LOSES_ANSWERS -> List.of();
         };
     }
 
-    private List<Difference> differences(WantedNames wanted) {
+    private List<Difference> differences(DesiredRecords desired) {
         List<Difference> differences = new ArrayList<>();
-        Long held = epochs.get(wanted.epochName());
-        if (held == null || held != wanted.epoch()) {
+        Long storedEpoch = epochs.get(desired.epochName());
+        if (storedEpoch == null || storedEpoch != desired.epoch()) {
             differences.add(new Difference(
-                    wanted.epochName() + " TXT",
-                    Long.toString(wanted.epoch()),
-                    held == null ? "none" : Long.toString(held)));
+                    desired.epochName() + " TXT",
+                    Long.toString(desired.epoch()),
+                    storedEpoch == null ? "none" : Long.toString(storedEpoch)));
         }
-        for (AddressName name : wanted.names()) {
-            AddressName now =
+        for (AddressName name : desired.names()) {
+            AddressName current =
                     names.getOrDefault(name.name(), new AddressName(name.name(), List.of(), name.ttlSeconds()));
-            if (!new TreeSet<>(now.addresses()).equals(new TreeSet<>(name.addresses()))) {
-                differences.add(new Difference(name.name(), words(name.addresses()), words(now.addresses())));
-            } else if (now.ttlSeconds() != name.ttlSeconds()) {
+            if (!new TreeSet<>(current.addresses()).equals(new TreeSet<>(name.addresses()))) {
+                differences.add(new Difference(name.name(), describe(name.addresses()), describe(current.addresses())));
+            } else if (current.ttlSeconds() != name.ttlSeconds()) {
                 differences.add(new Difference(
-                        name.name() + " TTL", Integer.toString(name.ttlSeconds()), Integer.toString(now.ttlSeconds())));
+                        name.name() + " TTL",
+                        Integer.toString(name.ttlSeconds()),
+                        Integer.toString(current.ttlSeconds())));
             }
         }
         return differences;
     }
 
-    private static String words(List<String> addresses) {
+    private static String describe(List<String> addresses) {
         return addresses.isEmpty() ? "none" : String.join(", ", addresses);
     }
 

@@ -22,91 +22,92 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 import javax.net.ssl.SSLException;
-import org.haarbiter.http.BoundedBody;
-import org.haarbiter.link.Tls;
+import org.haarbiter.common.http.BoundedBody;
+import org.haarbiter.common.tls.TlsContext;
 import org.xbill.DNS.Name;
 
 /** The requests of PowerDNS' API that are needed here, about one zone. Thread-safe; calls block until their deadline at most. */
 final class PowerDnsApi {
 
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final int MOST_BYTES = 64 << 20;
-    private static final int QUOTED = 300;
+    private static final int MAX_BYTES = 64 << 20;
+    private static final int MAX_QUOTED_CHARS = 300;
 
     /** The most names that are fetched singly. Above this, one answer with the whole zone is less work than one answer a name. */
-    private static final int MOST_NAMES = 12;
+    private static final int MAX_NAMES = 12;
 
     private final PowerDnsApiSettings settings;
     private final HttpClient client;
     private final String path;
-    private final ReentrantLock patching = new ReentrantLock();
+    private final ReentrantLock patchLock = new ReentrantLock();
 
     /**
      * Creates the client; sends no request yet.
      *
-     * @throws org.haarbiter.settings.SettingsException where the certificates can't be used
+     * @throws org.haarbiter.common.settings.SettingsException where the certificates can't be used
      */
     PowerDnsApi(PowerDnsApiSettings settings) {
         this.settings = settings;
         HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
         if (settings.ca() != null) {
-            builder.sslContext(Tls.trusting(settings.ca()));
+            builder.sslContext(TlsContext.trustingContext(settings.ca()));
         }
         this.client = builder.build();
         this.path = (settings.ca() == null ? "http://" : "https://") + settings.server() + "/api/v1/servers/"
-                + settings.serverId() + "/zones/" + encoded(settings.zone());
+                + settings.serverId() + "/zones/" + urlEncode(settings.zone());
     }
 
-    private static String encoded(String text) {
+    private static String urlEncode(String text) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8);
     }
 
     /** The zone's own properties: {@code kind}, {@code soa_edit_api} and others, without its records. */
-    JsonNode zone(long deadlineNanos) throws ApiProblem {
+    JsonNode getZone(long deadlineNanos) throws PowerDnsException {
         return await(send("GET", path + "?rrsets=false", ""), "GET of zone " + settings.zone(), deadlineNanos);
     }
 
-    /** Fetches all record sets of these names, in one or more answers. Each answer is like that of {@link #zone}, with {@code rrsets}. */
-    List<JsonNode> records(Set<Name> names, long deadlineNanos) throws ApiProblem {
-        List<CompletableFuture<HttpResponse<byte[]>>> sent = new ArrayList<>();
-        if (names.size() > MOST_NAMES) {
-            sent.add(send("GET", path, ""));
+    /** Fetches all record sets of these names, in one or more answers. Each answer is like that of {@link #getZone}, with {@code rrsets}. */
+    List<JsonNode> getRecords(Set<Name> names, long deadlineNanos) throws PowerDnsException {
+        List<CompletableFuture<HttpResponse<byte[]>>> futures = new ArrayList<>();
+        if (names.size() > MAX_NAMES) {
+            futures.add(send("GET", path, ""));
         } else {
             for (Name name : names) {
-                sent.add(send("GET", path + "?rrset_name=" + encoded(name.toString()), ""));
+                futures.add(send("GET", path + "?rrset_name=" + urlEncode(name.toString()), ""));
             }
         }
-        List<JsonNode> answers = new ArrayList<>();
-        for (CompletableFuture<HttpResponse<byte[]>> each : sent) {
-            answers.add(await(each, "GET of records of " + settings.zone(), deadlineNanos));
+        List<JsonNode> responses = new ArrayList<>();
+        for (CompletableFuture<HttpResponse<byte[]>> future : futures) {
+            responses.add(await(future, "GET of records of " + settings.zone(), deadlineNanos));
         }
-        return answers;
+        return responses;
     }
 
     /**
      * Changes record sets, all of them or none. Only one change runs at a time: with SQLite, two changes lock each other out and get
      * status 500.
      */
-    void patch(JsonNode change, long deadlineNanos) throws ApiProblem {
+    void patch(JsonNode change, long deadlineNanos) throws PowerDnsException {
         try {
-            if (!patching.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
-                throw new ApiProblem(
-                        ApiProblem.Kind.UNKNOWN,
+            if (!patchLock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                throw new PowerDnsException(
+                        PowerDnsException.Kind.UNKNOWN,
                         settings.server() + ": another change was under way all the time. It is tried again");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ApiProblem(ApiProblem.Kind.UNKNOWN, settings.server() + ": this process is stopping");
+            throw new PowerDnsException(
+                    PowerDnsException.Kind.UNKNOWN, settings.server() + ": this process is stopping");
         }
         try {
             await(send("PATCH", path, change.toString()), "PATCH of zone " + settings.zone(), deadlineNanos);
         } finally {
-            patching.unlock();
+            patchLock.unlock();
         }
     }
 
     /** Tells the secondaries of a change; else they hear of it within PowerDNS' xfr-cycle-interval, a minute. */
-    void notifySecondaries(long deadlineNanos) throws ApiProblem {
+    void notifySecondaries(long deadlineNanos) throws PowerDnsException {
         await(send("PUT", path + "/notify", ""), "PUT of " + settings.zone() + " /notify", deadlineNanos);
     }
 
@@ -120,52 +121,53 @@ final class PowerDnsApi {
                                 ? HttpRequest.BodyPublishers.noBody()
                                 : HttpRequest.BodyPublishers.ofString(body))
                 .build();
-        return client.sendAsync(request, info -> new BoundedBody(MOST_BYTES));
+        return client.sendAsync(request, info -> new BoundedBody(MAX_BYTES));
     }
 
-    private JsonNode await(CompletableFuture<HttpResponse<byte[]>> sent, String what, long deadlineNanos)
-            throws ApiProblem {
-        long began = System.nanoTime();
+    private JsonNode await(CompletableFuture<HttpResponse<byte[]>> future, String operation, long deadlineNanos)
+            throws PowerDnsException {
+        long start = System.nanoTime();
         try {
-            return read(sent.get(Math.max(0, deadlineNanos - began), TimeUnit.NANOSECONDS), what);
+            return parseResponse(future.get(Math.max(0, deadlineNanos - start), TimeUnit.NANOSECONDS), operation);
         } catch (TimeoutException e) {
-            sent.cancel(true);
-            throw new ApiProblem(
-                    ApiProblem.Kind.UNKNOWN,
-                    settings.server() + ": no answer to " + what + " within "
-                            + Duration.ofNanos(System.nanoTime() - began).toMillis()
+            future.cancel(true);
+            throw new PowerDnsException(
+                    PowerDnsException.Kind.UNKNOWN,
+                    settings.server() + ": no answer to " + operation + " within "
+                            + Duration.ofNanos(System.nanoTime() - start).toMillis()
                             + " ms: see that PowerDNS runs and isn't overloaded");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new ApiProblem(ApiProblem.Kind.UNKNOWN, settings.server() + ": this process is stopping");
+            throw new PowerDnsException(
+                    PowerDnsException.Kind.UNKNOWN, settings.server() + ": this process is stopping");
         } catch (ExecutionException e) {
-            throw broken(e.getCause() == null ? e : e.getCause(), what);
+            throw toException(e.getCause() == null ? e : e.getCause(), operation);
         }
     }
 
-    private ApiProblem broken(Throwable cause, String what) {
+    private PowerDnsException toException(Throwable cause, String operation) {
         if (cause instanceof ConnectException) {
-            return new ApiProblem(
-                    ApiProblem.Kind.UNKNOWN,
+            return new PowerDnsException(
+                    PowerDnsException.Kind.UNKNOWN,
                     settings.server()
                             + ": nobody answers at this port: start PowerDNS with webserver=yes and api=yes, or correct api-server");
         }
         if (cause instanceof SSLException) {
-            return new ApiProblem(
-                    ApiProblem.Kind.REFUSED,
+            return new PowerDnsException(
+                    PowerDnsException.Kind.REFUSED,
                     settings.server() + ": " + cause.getMessage()
                             + " (its certificate must be issued by ca-file and name this address)");
         }
-        return new ApiProblem(
-                ApiProblem.Kind.UNKNOWN,
-                settings.server() + ": " + what + " broke: "
+        return new PowerDnsException(
+                PowerDnsException.Kind.UNKNOWN,
+                settings.server() + ": " + operation + " broke: "
                         + (cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage())
                         + (cause instanceof IOException && settings.ca() == null
                                 ? " (does it speak HTTPS? then set ca-file)"
                                 : ""));
     }
 
-    private JsonNode read(HttpResponse<byte[]> response, String what) throws ApiProblem {
+    private JsonNode parseResponse(HttpResponse<byte[]> response, String operation) throws PowerDnsException {
         JsonNode body;
         try {
             body = response.body().length == 0 ? MissingNode.getInstance() : JSON.readTree(response.body());
@@ -178,33 +180,34 @@ final class PowerDnsApi {
         if (status < 300) {
             return body;
         }
-        String said = body.path("error").asText(cut(new String(response.body(), StandardCharsets.UTF_8)));
-        String answered = settings.server() + " answered " + status + " (" + cut(said.strip()) + ") to " + what + ": ";
+        String errorText = body.path("error").asText(truncate(new String(response.body(), StandardCharsets.UTF_8)));
+        String prefix = settings.server() + " answered " + status + " (" + truncate(errorText.strip()) + ") to "
+                + operation + ": ";
         throw switch (status) {
             case 401, 403 ->
-                new ApiProblem(
-                        ApiProblem.Kind.REFUSED,
-                        answered + "check api-key-file against PowerDNS' api-key, and webserver-allow-from");
+                new PowerDnsException(
+                        PowerDnsException.Kind.REFUSED,
+                        prefix + "check api-key-file against PowerDNS' api-key, and webserver-allow-from");
             case 404 ->
-                new ApiProblem(
-                        ApiProblem.Kind.REFUSED,
-                        answered + "it has no zone " + settings.zone() + " on server " + settings.serverId()
+                new PowerDnsException(
+                        PowerDnsException.Kind.REFUSED,
+                        prefix + "it has no zone " + settings.zone() + " on server " + settings.serverId()
                                 + ", or api=yes is missing. Correct zone, api-server-id or api-server");
             case 409, 413, 422 ->
-                new ApiProblem(
-                        ApiProblem.Kind.REFUSED_CONTENT,
-                        answered + "nothing was changed. Remove what stands in the way, e.g. a CNAME at the name");
+                new PowerDnsException(
+                        PowerDnsException.Kind.REFUSED_CONTENT,
+                        prefix + "nothing was changed. Remove what stands in the way, e.g. a CNAME at the name");
             default ->
                 status >= 500
-                        ? new ApiProblem(
-                                ApiProblem.Kind.UNKNOWN,
-                                answered + "it couldn't write. Look into its log, for a full disk or a locked database."
+                        ? new PowerDnsException(
+                                PowerDnsException.Kind.UNKNOWN,
+                                prefix + "it couldn't write. Look into its log, for a full disk or a locked database."
                                         + " It is tried again")
-                        : new ApiProblem(ApiProblem.Kind.REFUSED, answered + "look into its log");
+                        : new PowerDnsException(PowerDnsException.Kind.REFUSED, prefix + "look into its log");
         };
     }
 
-    private static String cut(String text) {
-        return text.length() <= QUOTED ? text : text.substring(0, QUOTED) + "...";
+    private static String truncate(String text) {
+        return text.length() <= MAX_QUOTED_CHARS ? text : text.substring(0, MAX_QUOTED_CHARS) + "...";
     }
 }

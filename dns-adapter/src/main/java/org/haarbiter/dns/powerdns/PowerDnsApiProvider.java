@@ -15,20 +15,20 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.zone.AuthoritativeServers;
-import org.haarbiter.dns.zone.NegativeTtl;
-import org.haarbiter.dns.zone.Reading;
-import org.haarbiter.dns.zone.ZoneRecords;
-import org.haarbiter.dns.zone.ZoneRecords.AddressRecords;
-import org.haarbiter.dns.zone.ZoneRecords.Held;
-import org.haarbiter.dns.zone.ZoneRecords.RecordSet;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.client.AuthoritativeServers;
+import org.haarbiter.dns.client.GroupRecords;
+import org.haarbiter.dns.client.GroupRecords.AddressRecords;
+import org.haarbiter.dns.client.GroupRecords.PublishedState;
+import org.haarbiter.dns.client.GroupRecords.RecordKey;
+import org.haarbiter.dns.client.NegativeTtl;
+import org.haarbiter.dns.client.RecordComparison;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Name;
@@ -56,14 +56,14 @@ public final class PowerDnsApiProvider implements DnsProvider {
     private final AuthoritativeServers servers;
 
     /** True if the zone has changed, and the secondaries couldn't be told. */
-    private final AtomicBoolean notifyDue = new AtomicBoolean();
+    private final AtomicBoolean notifyPending = new AtomicBoolean();
 
     private volatile boolean closed;
 
     /**
      * Creates the provider; sends no request yet.
      *
-     * @throws org.haarbiter.settings.SettingsException where the certificates can't be used
+     * @throws org.haarbiter.common.settings.SettingsException where the certificates can't be used
      */
     public PowerDnsApiProvider(PowerDnsApiSettings settings) {
         this.settings = settings;
@@ -82,17 +82,19 @@ public final class PowerDnsApiProvider implements DnsProvider {
     }
 
     @Override
-    public PublishOutcome publish(WantedNames wanted, Duration limit) {
-        return publish(List.of(wanted), limit).get(0);
+    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+        return publish(List.of(desired), timeout).get(0);
     }
 
     /** The records that the API reports for some names. */
-    private record Standing(Map<RecordSet, List<Record>> records, boolean secondaries) {
-        Reading reading(ZoneRecords wanted) {
-            return Reading.of(wanted, set -> {
-                List<Record> found = records.getOrDefault(set, List.of());
+    private record FetchedRecords(Map<RecordKey, List<Record>> records, boolean hasSecondaries) {
+        RecordComparison compare(GroupRecords desired) {
+            return RecordComparison.of(desired, rrset -> {
+                List<Record> found = records.getOrDefault(rrset, List.of());
                 // As a DNS server would answer.
-                return found.isEmpty() ? records.getOrDefault(new RecordSet(set.name(), Type.CNAME), List.of()) : found;
+                return found.isEmpty()
+                        ? records.getOrDefault(new RecordKey(rrset.name(), Type.CNAME), List.of())
+                        : found;
             });
         }
     }
@@ -104,49 +106,49 @@ public final class PowerDnsApiProvider implements DnsProvider {
      * doesn't.
      */
     @Override
-    public List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
+    public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
         if (closed) {
-            PublishOutcome stopping =
+            PublishOutcome closedOutcome =
                     new PublishOutcome(Result.UNKNOWN, name() + " is closed: this process is stopping");
-            return Collections.nCopies(wanted.size(), stopping);
+            return Collections.nCopies(desired.size(), closedOutcome);
         }
-        long deadline = System.nanoTime() + limit.toNanos();
-        List<Part> parts = wanted.stream().map(this::part).toList();
+        long deadline = System.nanoTime() + timeout.toNanos();
+        List<GroupUpdate> updates = desired.stream().map(this::prepare).toList();
         try {
-            List<Part> open = open(parts);
-            if (!open.isEmpty()) {
-                Standing standing = standing(open, deadline);
-                open.forEach(part -> settle(part, standing.reading(part.records())));
-                replace(open(parts), standing.secondaries(), deadline);
+            List<GroupUpdate> pending = pending(updates);
+            if (!pending.isEmpty()) {
+                FetchedRecords fetched = fetchRecords(pending, deadline);
+                pending.forEach(update -> evaluate(update, fetched.compare(update.records())));
+                replace(pending(updates), fetched.hasSecondaries(), deadline);
             }
-            tellSecondaries(deadline);
-        } catch (ApiProblem e) {
-            PublishOutcome outcome = outcome(e);
-            for (Part part : parts) {
+            notifySecondaries(deadline);
+        } catch (PowerDnsException e) {
+            PublishOutcome outcome = toOutcome(e);
+            for (GroupUpdate update : updates) {
                 // Where the names are in, only the secondaries weren't told.
-                if (part.outcome == null || part.outcome.result() == Result.PUBLISHED) {
-                    part.outcome = outcome;
+                if (update.outcome == null || update.outcome.result() == Result.PUBLISHED) {
+                    update.outcome = outcome;
                 }
             }
         }
-        return parts.stream().map(Part::outcome).toList();
+        return updates.stream().map(GroupUpdate::outcome).toList();
     }
 
     /** The state of one group while it is published. */
-    private static final class Part {
-        final WantedNames wanted;
-        final @Nullable ZoneRecords records;
-        Set<RecordSet> absent = Set.of();
+    private static final class GroupUpdate {
+        final DesiredRecords desired;
+        final @Nullable GroupRecords records;
+        Set<RecordKey> absent = Set.of();
 
         @Nullable
         PublishOutcome outcome;
 
-        Part(WantedNames wanted, @Nullable ZoneRecords records) {
-            this.wanted = wanted;
+        GroupUpdate(DesiredRecords desired, @Nullable GroupRecords records) {
+            this.desired = desired;
             this.records = records;
         }
 
-        ZoneRecords records() {
+        GroupRecords records() {
             if (records == null) {
                 throw new IllegalStateException("what can't stand in the zone has its outcome");
             }
@@ -155,54 +157,55 @@ public final class PowerDnsApiProvider implements DnsProvider {
 
         PublishOutcome outcome() {
             if (outcome == null) {
-                throw new IllegalStateException("neither written nor refused: " + wanted.group());
+                throw new IllegalStateException("neither written nor refused: " + desired.group());
             }
             return outcome;
         }
     }
 
-    private Part part(WantedNames wanted) {
+    private GroupUpdate prepare(DesiredRecords desired) {
         try {
-            return new Part(wanted, new ZoneRecords(zone, wanted, EPOCH_TTL_SECONDS));
+            return new GroupUpdate(desired, new GroupRecords(zone, desired, EPOCH_TTL_SECONDS));
         } catch (IllegalArgumentException e) {
-            Part wrong = new Part(wanted, null);
-            wrong.outcome = new PublishOutcome(Result.REFUSED, String.valueOf(e.getMessage()));
-            return wrong;
+            GroupUpdate invalid = new GroupUpdate(desired, null);
+            invalid.outcome = new PublishOutcome(Result.REFUSED, String.valueOf(e.getMessage()));
+            return invalid;
         }
     }
 
-    private static List<Part> open(List<Part> parts) {
-        return parts.stream().filter(part -> part.outcome == null).toList();
+    private static List<GroupUpdate> pending(List<GroupUpdate> updates) {
+        return updates.stream().filter(update -> update.outcome == null).toList();
     }
 
-    private static PublishOutcome outcome(ApiProblem problem) {
+    private static PublishOutcome toOutcome(PowerDnsException error) {
         return new PublishOutcome(
-                problem.kind() == ApiProblem.Kind.UNKNOWN ? Result.UNKNOWN : Result.REFUSED, problem.sentence());
+                error.kind() == PowerDnsException.Kind.UNKNOWN ? Result.UNKNOWN : Result.REFUSED, error.message());
     }
 
-    private Standing standing(List<Part> parts, long deadline) throws ApiProblem {
+    private FetchedRecords fetchRecords(List<GroupUpdate> updates, long deadline) throws PowerDnsException {
         Set<Name> names = new TreeSet<>();
-        parts.forEach(part -> names.addAll(part.records().allNames()));
-        return standing(names, deadline);
+        updates.forEach(update -> names.addAll(update.records().allNames()));
+        return fetchRecords(names, deadline);
     }
 
-    private Standing standing(Set<Name> names, long deadline) throws ApiProblem {
-        Map<RecordSet, List<Record>> records = new HashMap<>();
-        boolean secondaries = false;
-        for (JsonNode answer : api.records(names, deadline)) {
-            secondaries |= KINDS_WITH_SECONDARIES.contains(answer.path("kind").asText());
-            for (JsonNode set : answer.path("rrsets")) {
-                int type = Type.value(set.path("type").asText());
+    private FetchedRecords fetchRecords(Set<Name> names, long deadline) throws PowerDnsException {
+        Map<RecordKey, List<Record>> records = new HashMap<>();
+        boolean hasSecondaries = false;
+        for (JsonNode response : api.getRecords(names, deadline)) {
+            hasSecondaries |=
+                    KINDS_WITH_SECONDARIES.contains(response.path("kind").asText());
+            for (JsonNode rrset : response.path("rrsets")) {
+                int type = Type.value(rrset.path("type").asText());
                 if (READ_TYPES.contains(type)) {
-                    Name name = name(set.path("name").asText());
-                    records.put(new RecordSet(name, type), records(name, type, set));
+                    Name name = name(rrset.path("name").asText());
+                    records.put(new RecordKey(name, type), parseRecords(name, type, rrset));
                 }
             }
         }
-        return new Standing(records, secondaries);
+        return new FetchedRecords(records, hasSecondaries);
     }
 
-    private Name name(String text) throws ApiProblem {
+    private Name name(String text) throws PowerDnsException {
         try {
             return Name.fromString(text, Name.root);
         } catch (TextParseException e) {
@@ -210,16 +213,16 @@ public final class PowerDnsApiProvider implements DnsProvider {
         }
     }
 
-    private List<Record> records(Name name, int type, JsonNode set) throws ApiProblem {
+    private List<Record> parseRecords(Name name, int type, JsonNode rrset) throws PowerDnsException {
         List<Record> records = new ArrayList<>();
-        for (JsonNode record : set.path("records")) {
+        for (JsonNode record : rrset.path("records")) {
             String content = record.path("content").asText();
             if (record.path("disabled").asBoolean()) {
                 continue; // isn't served
             }
             try {
                 records.add(Record.fromString(
-                        name, type, DClass.IN, set.path("ttl").asLong(), new Tokenizer(content), Name.root));
+                        name, type, DClass.IN, rrset.path("ttl").asLong(), new Tokenizer(content), Name.root));
             } catch (IOException e) {
                 throw unreadable(Type.string(type) + " record of " + name + ", '" + content + "'", e);
             }
@@ -227,28 +230,29 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return records;
     }
 
-    private ApiProblem unreadable(String what, IOException why) {
-        return new ApiProblem(
-                ApiProblem.Kind.REFUSED,
-                settings.server() + ": " + what + " can't be read: " + why.getMessage() + " (correct it in PowerDNS)");
+    private PowerDnsException unreadable(String subject, IOException cause) {
+        return new PowerDnsException(
+                PowerDnsException.Kind.REFUSED,
+                settings.server() + ": " + subject + " can't be read: " + cause.getMessage()
+                        + " (correct it in PowerDNS)");
     }
 
-    private void settle(Part part, Reading reading) {
-        ZoneRecords records = part.records();
-        Held held = reading.held();
-        if (held == null) {
-            part.outcome = new PublishOutcome(Result.REFUSED, settings.server() + ": " + reading.detail());
-        } else if (held.newerThan(records.epoch())) {
-            part.outcome = new PublishOutcome(
+    private void evaluate(GroupUpdate update, RecordComparison comparison) {
+        GroupRecords records = update.records();
+        PublishedState published = comparison.published();
+        if (published == null) {
+            update.outcome = new PublishOutcome(Result.REFUSED, settings.server() + ": " + comparison.detail());
+        } else if (published.isNewerThan(records.epoch())) {
+            update.outcome = new PublishOutcome(
                     Result.NEWER_EPOCH,
-                    records.epochName() + " holds epoch " + held.epoch() + ", newer than " + records.epoch()
-                            + " of group " + part.wanted.group() + ": another leader has switched it since. Nothing"
+                    records.epochName() + " holds epoch " + published.epoch() + ", newer than " + records.epoch()
+                            + " of group " + update.desired.group() + ": another leader has switched it since. Nothing"
                             + " was changed",
-                    held.epoch());
-        } else if (reading.state() == ServerReading.State.MATCHES) {
-            part.outcome = new PublishOutcome(Result.PUBLISHED, "");
+                    published.epoch());
+        } else if (comparison.state() == VerificationResult.State.MATCHES) {
+            update.outcome = new PublishOutcome(Result.PUBLISHED, "");
         } else {
-            part.absent = held.absent();
+            update.absent = published.absent();
         }
     }
 
@@ -256,116 +260,117 @@ public final class PowerDnsApiProvider implements DnsProvider {
      * Replaces the records of all groups in one request. If the request is refused, each half is sent separately, so that one group
      * holds up no other.
      */
-    private void replace(List<Part> parts, boolean secondaries, long deadline) {
-        if (parts.isEmpty()) {
+    private void replace(List<GroupUpdate> updates, boolean hasSecondaries, long deadline) {
+        if (updates.isEmpty()) {
             return;
         }
         try {
-            api.patch(change(parts), deadline);
-            parts.forEach(part -> part.outcome = new PublishOutcome(Result.PUBLISHED, ""));
-            if (secondaries) {
-                notifyDue.set(true);
+            api.patch(buildPatch(updates), deadline);
+            updates.forEach(update -> update.outcome = new PublishOutcome(Result.PUBLISHED, ""));
+            if (hasSecondaries) {
+                notifyPending.set(true);
             }
-        } catch (ApiProblem e) {
-            int half = parts.size() / 2;
-            if (e.kind() == ApiProblem.Kind.REFUSED_CONTENT && half > 0) {
-                replace(parts.subList(0, half), secondaries, deadline);
-                replace(parts.subList(half, parts.size()), secondaries, deadline);
+        } catch (PowerDnsException e) {
+            int half = updates.size() / 2;
+            if (e.kind() == PowerDnsException.Kind.REFUSED_CONTENT && half > 0) {
+                replace(updates.subList(0, half), hasSecondaries, deadline);
+                replace(updates.subList(half, updates.size()), hasSecondaries, deadline);
                 return;
             }
-            PublishOutcome outcome = e.kind() == ApiProblem.Kind.UNKNOWN
+            PublishOutcome outcome = e.kind() == PowerDnsException.Kind.UNKNOWN
                     ? new PublishOutcome(
                             Result.UNKNOWN,
-                            e.sentence() + ". The change may yet be applied; where it takes back a newer one, the next"
+                            e.message() + ". The change may yet be applied; where it takes back a newer one, the next"
                                     + " regular read-back puts that right")
-                    : outcome(e);
-            parts.forEach(part -> part.outcome = outcome);
+                    : toOutcome(e);
+            updates.forEach(update -> update.outcome = outcome);
         }
     }
 
-    private static JsonNode change(List<Part> parts) {
-        ObjectNode change = JsonNodeFactory.instance.objectNode();
-        ArrayNode sets = change.putArray("rrsets");
-        for (Part part : parts) {
-            ZoneRecords records = part.records();
+    private static JsonNode buildPatch(List<GroupUpdate> updates) {
+        ObjectNode patch = JsonNodeFactory.instance.objectNode();
+        ArrayNode rrsets = patch.putArray("rrsets");
+        for (GroupUpdate update : updates) {
+            GroupRecords records = update.records();
             for (AddressRecords name : records.names()) {
-                for (int type : ZoneRecords.addressTypes()) {
-                    if (!name.of(type).isEmpty()) {
-                        set(sets, name.name(), type, name.ttlSeconds(), name.of(type));
-                    } else if (!part.absent.contains(new RecordSet(name.name(), type))) {
-                        set(sets, name.name(), type, name.ttlSeconds(), Set.of());
+                for (int type : GroupRecords.addressTypes()) {
+                    if (!name.addresses(type).isEmpty()) {
+                        addRrset(rrsets, name.name(), type, name.ttlSeconds(), name.addresses(type));
+                    } else if (!update.absent.contains(new RecordKey(name.name(), type))) {
+                        addRrset(rrsets, name.name(), type, name.ttlSeconds(), Set.of());
                     }
                 }
             }
-            set(sets, records.epochName(), Type.TXT, EPOCH_TTL_SECONDS, Set.of("\"" + records.epoch() + "\""));
+            addRrset(rrsets, records.epochName(), Type.TXT, EPOCH_TTL_SECONDS, Set.of("\"" + records.epoch() + "\""));
         }
-        return change;
+        return patch;
     }
 
-    private static void set(ArrayNode sets, Name name, int type, int ttlSeconds, Collection<String> contents) {
-        ObjectNode set = sets.addObject()
+    private static void addRrset(ArrayNode rrsets, Name name, int type, int ttlSeconds, Collection<String> contents) {
+        ObjectNode rrset = rrsets.addObject()
                 .put("name", name.toString())
                 .put("type", Type.string(type))
                 .put("changetype", contents.isEmpty() ? "DELETE" : "REPLACE");
         if (!contents.isEmpty()) {
-            set.put("ttl", ttlSeconds);
-            ArrayNode records = set.putArray("records");
+            rrset.put("ttl", ttlSeconds);
+            ArrayNode records = rrset.putArray("records");
             contents.forEach(
                     content -> records.addObject().put("content", content).put("disabled", false));
         }
     }
 
-    private void tellSecondaries(long deadline) throws ApiProblem {
-        if (!notifyDue.getAndSet(false)) {
+    private void notifySecondaries(long deadline) throws PowerDnsException {
+        if (!notifyPending.getAndSet(false)) {
             return;
         }
         try {
             api.notifySecondaries(deadline);
-        } catch (ApiProblem e) {
-            notifyDue.set(true);
-            throw new ApiProblem(
-                    e.kind(), "the zone has changed, and its secondaries couldn't be told: " + e.sentence());
+        } catch (PowerDnsException e) {
+            notifyPending.set(true);
+            throw new PowerDnsException(
+                    e.kind(), "the zone has changed, and its secondaries couldn't be told: " + e.message());
         }
     }
 
     @Override
-    public List<ServerReading> readBack(WantedNames wanted, Duration limit) {
-        return readBack(List.of(wanted), limit).get(0);
+    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+        return readBack(List.of(desired), timeout).get(0);
     }
 
     @Override
-    public List<List<ServerReading>> readBack(List<WantedNames> wanted, Duration limit) {
-        return servers.readBack(wanted, limit, (server, epochName, held) -> {});
+    public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+        return servers.readBack(desired, timeout, (server, epochName, published) -> {});
     }
 
     /** Checks that the API accepts this key for this zone, and reports zone settings that keep changes from being seen. */
     @Override
-    public List<Problem> warnings(WantedNames wanted, Duration limit) {
+    public List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         if (closed) {
             return List.of(DnsProvider.checkFailed(name() + " is closed"));
         }
-        long deadline = System.nanoTime() + limit.toNanos();
+        long deadline = System.nanoTime() + timeout.toNanos();
         List<Problem> warnings = new ArrayList<>();
         try {
-            JsonNode settled = api.zone(deadline);
-            String serial = settled.path("soa_edit_api").asText();
-            if (KINDS_WITH_SECONDARIES.contains(settled.path("kind").asText())
-                    && (serial.isEmpty() || serial.equals("OFF"))) {
+            JsonNode zoneInfo = api.getZone(deadline);
+            String soaEditApi = zoneInfo.path("soa_edit_api").asText();
+            if (KINDS_WITH_SECONDARIES.contains(zoneInfo.path("kind").asText())
+                    && (soaEditApi.isEmpty() || soaEditApi.equals("OFF"))) {
                 warnings.add(Problem.warning(
                         ProblemCode.DNS_SERIAL_NOT_INCREASED,
-                        "SOA-EDIT-API is '" + serial + "' in zone " + zone + " and should be DEFAULT or INCREASE."
+                        "SOA-EDIT-API is '" + soaEditApi + "' in zone " + zone + " and should be DEFAULT or INCREASE."
                                 + " The serial number does not grow, so secondaries copy nothing.",
                         "Run: pdnsutil set-meta " + zone.toString(true) + " SOA-EDIT-API INCREASE"));
             }
-            for (Record record :
-                    standing(Set.of(zone), deadline).records().getOrDefault(new RecordSet(zone, Type.SOA), List.of())) {
+            for (Record record : fetchRecords(Set.of(zone), deadline)
+                    .records()
+                    .getOrDefault(new RecordKey(zone, Type.SOA), List.of())) {
                 Problem warning = record instanceof SOARecord soa ? NegativeTtl.warning(zone, soa) : null;
                 if (warning != null) {
                     warnings.add(warning);
                 }
             }
-        } catch (ApiProblem e) {
-            warnings.add(DnsProvider.checkFailed(e.sentence()));
+        } catch (PowerDnsException e) {
+            warnings.add(DnsProvider.checkFailed(e.message()));
         }
         return warnings;
     }

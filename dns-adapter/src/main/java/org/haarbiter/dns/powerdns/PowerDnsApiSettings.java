@@ -4,10 +4,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
-import org.haarbiter.dns.zone.Spelling;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,11 +24,11 @@ import org.jspecify.annotations.Nullable;
  */
 public record PowerDnsApiSettings(
         String zone,
-        Endpoint server,
+        HostPort server,
         String serverId,
         @Nullable Path ca,
         String apiKey,
-        List<Endpoint> authoritativeServers)
+        List<HostPort> authoritativeServers)
         implements DnsSettings {
 
     /** The server id that PowerDNS gives itself. */
@@ -43,21 +43,21 @@ public record PowerDnsApiSettings(
      * @throws IllegalArgumentException with one line for each mistake; the key is never in it
      */
     public PowerDnsApiSettings {
-        zone = Spelling.absolute(zone);
+        zone = DnsNameSyntax.absolute(zone);
         authoritativeServers = List.copyOf(authoritativeServers);
-        List<String> mistakes = new ArrayList<>(Spelling.nameMistakes("zone", zone));
-        mistakes.addAll(Spelling.addressMistakes("api-server", server));
-        mistakes.addAll(Spelling.noServersMistakes(authoritativeServers));
-        mistakes.addAll(Spelling.authoritativeServersMistakes(authoritativeServers));
+        List<String> errors = new ArrayList<>(DnsNameSyntax.validateName("zone", zone));
+        errors.addAll(DnsNameSyntax.validateAddress("api-server", server));
+        errors.addAll(DnsNameSyntax.validateNotEmpty(authoritativeServers));
+        errors.addAll(DnsNameSyntax.validateServers(authoritativeServers));
         if (!SERVER_ID.matcher(serverId).matches()) {
-            mistakes.add(
+            errors.add(
                     "api-server-id: '" + serverId + "' (must be letters, digits, '.', '_' or '-'; localhost is usual)");
         }
         if (!API_KEY.matcher(apiKey).matches()) {
-            mistakes.add("api-key-file: its text (must be one word of visible ASCII characters, PowerDNS' api-key)");
+            errors.add("api-key-file: its text (must be one word of visible ASCII characters, PowerDNS' api-key)");
         }
-        if (!mistakes.isEmpty()) {
-            throw new IllegalArgumentException(String.join("\n", mistakes));
+        if (!errors.isEmpty()) {
+            throw new IllegalArgumentException(String.join("\n", errors));
         }
     }
 

@@ -10,21 +10,21 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.crypto.spec.SecretKeySpec;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.zone.AuthoritativeServers;
-import org.haarbiter.dns.zone.Exchange;
-import org.haarbiter.dns.zone.NegativeTtl;
-import org.haarbiter.dns.zone.Outgoing;
-import org.haarbiter.dns.zone.Reply;
-import org.haarbiter.dns.zone.ZoneReader;
-import org.haarbiter.dns.zone.ZoneRecords;
-import org.haarbiter.dns.zone.ZoneRecords.Held;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.client.AuthoritativeServers;
+import org.haarbiter.dns.client.DnsClient;
+import org.haarbiter.dns.client.DnsReply;
+import org.haarbiter.dns.client.GroupRecords;
+import org.haarbiter.dns.client.GroupRecords.PublishedState;
+import org.haarbiter.dns.client.NegativeTtl;
+import org.haarbiter.dns.client.SignedRequest;
+import org.haarbiter.dns.client.ZoneReader;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.Record;
@@ -45,7 +45,7 @@ import org.xbill.DNS.Update;
 public final class Rfc2136Provider implements DnsProvider {
 
     /** A condition that can't hold: its epoch text isn't a number, so we never write it. */
-    private static final Held NEVER_HELD = new Held("trial", 0, Set.of());
+    private static final PublishedState IMPOSSIBLE_STATE = new PublishedState("trial", 0, Set.of());
 
     private static final int WARM_UP_ROUNDS = 20;
     private static final long WARM_UP_NANOS = 500_000_000L;
@@ -53,12 +53,12 @@ public final class Rfc2136Provider implements DnsProvider {
     private final Rfc2136Settings settings;
     private final Name zone;
     private final TSIG key;
-    private final UpdateAnswer answers;
+    private final UpdateReplyInterpreter interpreter;
 
     /** The zone's state as it was last seen, by epoch name. It is a hint that saves the read; the server checks it. */
-    private final ConcurrentHashMap<Name, Held> lastHeld = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Name, PublishedState> stateCache = new ConcurrentHashMap<>();
 
-    private final MessageSize messageSize = new MessageSize();
+    private final AdaptiveSizeLimit sizeLimit = new AdaptiveSizeLimit();
     private final AuthoritativeServers servers;
     private final CompletableFuture<Void> warmUp;
     private volatile boolean closed;
@@ -81,7 +81,7 @@ public final class Rfc2136Provider implements DnsProvider {
         } catch (TextParseException e) {
             throw new IllegalArgumentException("the settings were checked, yet: " + e.getMessage(), e);
         }
-        this.answers = new UpdateAnswer(settings, clock);
+        this.interpreter = new UpdateReplyInterpreter(settings, clock);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), settings.epochTtlSeconds());
         this.warmUp = CompletableFuture.runAsync(this::warmUp, task -> {
             Thread thread = new Thread(task, "dns-warm-up");
@@ -102,8 +102,8 @@ public final class Rfc2136Provider implements DnsProvider {
      * name or address gives {@link Result#REFUSED}. After {@link Result#UNKNOWN} ask again, or read back.
      */
     @Override
-    public PublishOutcome publish(WantedNames wanted, Duration limit) {
-        return publish(List.of(wanted), limit).get(0);
+    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+        return publish(List.of(desired), timeout).get(0);
     }
 
     /**
@@ -113,13 +113,13 @@ public final class Rfc2136Provider implements DnsProvider {
      * groups of two short names. Several messages follow each other on one connection without a wait.
      */
     @Override
-    public List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
+    public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
         if (closed) {
-            PublishOutcome stopping =
+            PublishOutcome closedOutcome =
                     new PublishOutcome(Result.UNKNOWN, name() + " is closed: this process is stopping");
-            return Collections.nCopies(wanted.size(), stopping);
+            return Collections.nCopies(desired.size(), closedOutcome);
         }
-        return new Publication(settings, zone, key, answers, lastHeld, messageSize, limit).run(wanted);
+        return new UpdateBatch(settings, zone, key, interpreter, stateCache, sizeLimit, timeout).run(desired);
     }
 
     /**
@@ -128,8 +128,8 @@ public final class Rfc2136Provider implements DnsProvider {
      * <p>Asks as a client would: unsigned, one query for each record, by UDP, by TCP where the answer is cut.
      */
     @Override
-    public List<ServerReading> readBack(WantedNames wanted, Duration limit) {
-        return readBack(List.of(wanted), limit).get(0);
+    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+        return readBack(List.of(desired), timeout).get(0);
     }
 
     /**
@@ -138,10 +138,10 @@ public final class Rfc2136Provider implements DnsProvider {
      * <p>Asks as a client would, unsigned, one query for each record, all at once: a few by UDP, many by TCP.
      */
     @Override
-    public List<List<ServerReading>> readBack(List<WantedNames> wanted, Duration limit) {
-        return servers.readBack(wanted, limit, (server, epochName, held) -> {
+    public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+        return servers.readBack(desired, timeout, (server, epochName, published) -> {
             if (server.equals(settings.updateServer())) {
-                lastHeld.put(epochName, held);
+                stateCache.put(epochName, published);
             }
         });
     }
@@ -153,35 +153,37 @@ public final class Rfc2136Provider implements DnsProvider {
      * condition holds.
      */
     @Override
-    public List<Problem> warnings(WantedNames wanted, Duration limit) {
-        long deadline = System.nanoTime() + limit.toNanos();
+    public List<Problem> warnings(DesiredRecords desired, Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
         if (closed) {
             return List.of(DnsProvider.checkFailed(name() + " is closed"));
         }
-        ZoneRecords records;
+        GroupRecords records;
         try {
-            records = new ZoneRecords(zone, wanted, settings.epochTtlSeconds());
+            records = new GroupRecords(zone, desired, settings.epochTtlSeconds());
         } catch (IllegalArgumentException e) {
             return List.of(DnsProvider.checkFailed(String.valueOf(e.getMessage())));
         }
-        Update trial = new Update(zone);
-        records.addTo(trial, NEVER_HELD);
-        Reply probe = Exchange.update(settings.updateServer(), List.of(Outgoing.signed(trial, key)), false, deadline)
+        Update dryRun = new Update(zone);
+        records.addTo(dryRun, IMPOSSIBLE_STATE);
+        DnsReply dryRunReply = DnsClient.update(
+                        settings.updateServer(), List.of(SignedRequest.signed(dryRun, key)), false, deadline)
                 .get(0);
-        if (!UpdateAnswer.isPrerequisiteFailure(probe)) {
+        if (!UpdateReplyInterpreter.isPrerequisiteFailure(dryRunReply)) {
             return List.of(
-                    UpdateAnswer.isTaken(probe)
+                    UpdateReplyInterpreter.isAccepted(dryRunReply)
                             ? Problem.warning(
                                     ProblemCode.DNS_PREREQUISITES_IGNORED,
                                     settings.updateServer() + " accepted an update whose prerequisite does not hold,"
                                             + " so it does not reject updates of old epochs.",
                                     "Use another DNS server.")
-                            : DnsProvider.checkFailed(answers.outcome(probe).detail()));
+                            : DnsProvider.checkFailed(
+                                    interpreter.outcome(dryRunReply).detail()));
         }
-        Reply reply = soa(deadline);
+        DnsReply reply = querySoa(deadline);
         Message message = reply.message();
-        if (reply.kind() != Reply.Kind.ANSWERED || message == null) {
-            return List.of(DnsProvider.checkFailed(answers.outcome(reply).detail()));
+        if (reply.kind() != DnsReply.Kind.ANSWERED || message == null) {
+            return List.of(DnsProvider.checkFailed(interpreter.outcome(reply).detail()));
         }
         for (Record record : message.getSection(Section.ANSWER)) {
             if (record instanceof SOARecord soa) {
@@ -193,8 +195,8 @@ public final class Rfc2136Provider implements DnsProvider {
                 DnsProvider.checkFailed(settings.updateServer() + " has no SOA record for zone " + settings.zone()));
     }
 
-    private Reply soa(long deadlineNanos) {
-        return Exchange.query(
+    private DnsReply querySoa(long deadlineNanos) {
+        return DnsClient.query(
                         settings.updateServer(),
                         List.of(ZoneReader.query(zone, Type.SOA, new HashSet<>(), key)),
                         deadlineNanos)
@@ -203,16 +205,16 @@ public final class Rfc2136Provider implements DnsProvider {
 
     /** Runs the code path of an update, so that its classes, the HMAC and the sockets are ready. Changes nothing anywhere. */
     private void warmUp() {
-        WantedNames example = new WantedNames(
+        DesiredRecords example = new DesiredRecords(
                 "warm-up",
                 0,
                 "_ha-epoch.warm-up",
-                List.of(new WantedNames.AddressName("warm-up", List.of("127.0.0.1"), 1)));
-        ZoneRecords records = new ZoneRecords(zone, example, settings.epochTtlSeconds());
+                List.of(new DesiredRecords.AddressName("warm-up", List.of("127.0.0.1"), 1)));
+        GroupRecords records = new GroupRecords(zone, example, settings.epochTtlSeconds());
         for (int round = 0; round < WARM_UP_ROUNDS; round++) {
             ZoneReader.readAll(settings.updateServer(), List.of(records), key, System.nanoTime() + WARM_UP_NANOS);
-            List<Problem> unusual = warnings(example, Duration.ofNanos(WARM_UP_NANOS));
-            if (!unusual.isEmpty()) {
+            List<Problem> problems = warnings(example, Duration.ofNanos(WARM_UP_NANOS));
+            if (!problems.isEmpty()) {
                 return; // no use in going on; whoever publishes or checks is told
             }
         }

@@ -4,10 +4,10 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
-import org.haarbiter.dns.zone.Spelling;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.dns.client.DnsNameSyntax;
 
 /**
  * A zone that takes dynamic updates.
@@ -24,8 +24,8 @@ import org.haarbiter.words.Endpoint;
  */
 public record Rfc2136Settings(
         String zone,
-        Endpoint updateServer,
-        List<Endpoint> authoritativeServers,
+        HostPort updateServer,
+        List<HostPort> authoritativeServers,
         String keyName,
         String algorithm,
         String secret,
@@ -44,27 +44,26 @@ public record Rfc2136Settings(
      * @throws IllegalArgumentException with one line for each mistake; the secret is never in it
      */
     public Rfc2136Settings {
-        zone = Spelling.absolute(zone);
-        keyName = Spelling.absolute(keyName);
+        zone = DnsNameSyntax.absolute(zone);
+        keyName = DnsNameSyntax.absolute(keyName);
         algorithm = algorithm.toLowerCase(Locale.ROOT);
         authoritativeServers = List.copyOf(authoritativeServers);
-        List<String> mistakes = new ArrayList<>(Spelling.nameMistakes("zone", zone));
-        mistakes.addAll(Spelling.nameMistakes("key-name", keyName));
-        mistakes.addAll(Spelling.addressMistakes("update-server", updateServer));
-        mistakes.addAll(Spelling.noServersMistakes(authoritativeServers));
-        mistakes.addAll(Spelling.authoritativeServersMistakes(authoritativeServers));
+        List<String> errors = new ArrayList<>(DnsNameSyntax.validateName("zone", zone));
+        errors.addAll(DnsNameSyntax.validateName("key-name", keyName));
+        errors.addAll(DnsNameSyntax.validateAddress("update-server", updateServer));
+        errors.addAll(DnsNameSyntax.validateNotEmpty(authoritativeServers));
+        errors.addAll(DnsNameSyntax.validateServers(authoritativeServers));
         if (!ALGORITHMS.contains(algorithm)) {
-            mistakes.add("algorithm: " + algorithm + " (must be one of " + String.join(", ", ALGORITHMS) + ")");
+            errors.add("algorithm: " + algorithm + " (must be one of " + String.join(", ", ALGORITHMS) + ")");
         }
         if (!isBase64(secret)) {
-            mistakes.add(
-                    "secret: (not base64, or empty; must be the text between the quotes in the server's key block)");
+            errors.add("secret: (not base64, or empty; must be the text between the quotes in the server's key block)");
         }
         if (epochTtlSeconds < 0 || epochTtlSeconds > 86_400) {
-            mistakes.add("epoch-ttl-seconds: " + epochTtlSeconds + " (must be 0 to 86400; 1 is usual)");
+            errors.add("epoch-ttl-seconds: " + epochTtlSeconds + " (must be 0 to 86400; 1 is usual)");
         }
-        if (!mistakes.isEmpty()) {
-            throw new IllegalArgumentException(String.join("\n", mistakes));
+        if (!errors.isEmpty()) {
+            throw new IllegalArgumentException(String.join("\n", errors));
         }
     }
 

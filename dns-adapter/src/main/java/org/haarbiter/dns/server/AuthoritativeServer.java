@@ -36,9 +36,9 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -46,7 +46,7 @@ import org.xbill.DNS.Address;
 
 /**
  * An authoritative DNS server, over UDP and TCP. It knows only the contents that {@link #serve} was given. It answers SERVFAIL for
- * a zone until then, and while {@link #notCaughtUp} holds. A serial number that isn't newer never replaces the served contents.
+ * a zone until then, and while {@link #markNotCaughtUp} holds. A serial number that isn't newer never replaces the served contents.
  * Threads: {@link #start} and {@link #close} are for one thread; any thread may call the other methods.
  */
 public final class AuthoritativeServer implements AutoCloseable {
@@ -54,66 +54,68 @@ public final class AuthoritativeServer implements AutoCloseable {
 
     private static final int BACKLOG = 1_024;
     /** The number of datagrams received at once, if the kernel supports that: a batch costs one call. */
-    private static final int DATAGRAMS_AT_ONCE = 64;
+    private static final int DATAGRAMS_PER_BATCH = 64;
 
-    private static final int BATCHES_AT_ONCE = 16;
-    private static final int SOCKET_BYTES = 4 * 1024 * 1024;
+    private static final int BATCHES_PER_READ = 16;
+    private static final int SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
     private static final int TCP_READ_BYTES = 2_048;
     private static final int REGIONS_CHECK_MILLIS = 2_000;
-    private static final int MAX_SENTENCE_LETTERS = 200;
+    private static final int MAX_MESSAGE_CHARS = 200;
 
     private final DnsServerSettings settings;
-    private final Supplier<StateAge> stateAge;
+    private final Supplier<Staleness> staleness;
     private final Ticker ticker;
     private final DnsServerMetrics metrics = new DnsServerMetrics();
-    private final Warnings warnings;
+    private final DnsLogThrottle warnings;
     private final RegionNames regions;
     private final @Nullable RegionsFile regionsFile;
     private final Cookies cookies;
-    private final @Nullable ResponseRate rate;
-    private final Map<String, ZoneHistory> histories = new HashMap<>();
+    private final @Nullable ResponseRateLimiter rateLimiter;
+    private final Map<String, ZoneJournal> journals = new HashMap<>();
     private final boolean epoll;
     private final EventLoopGroup loops;
-    private final EventLoopGroup side;
+    private final EventLoopGroup notifyLoop;
     private final ByteBufAllocator allocator;
-    private final Notifier notifier;
-    private final LongWay longWay;
-    private final Shared shared = new Shared();
+    private final NotifySender notifier;
+    private final TransferHandler transferHandler;
+    private final SharedContext context = new SharedContext();
     private final List<Channel> channels = new ArrayList<>();
-    private final PortLimits tcpLimits;
+    private final ConnectionLimits tcpLimits;
     private volatile Catalog catalog;
 
     /** True once the server has started. This field and the next are guarded by this. */
     private boolean started;
 
-    private boolean answers = true;
+    private boolean ready = true;
 
     /**
      * Creates the server; opens nothing yet.
      *
-     * @param stateAge asked for each query of {@link ZoneContents#STATE_NAME}, by any thread; must not wait and must not throw
+     * @param staleness asked for each query of {@link ZoneContents#STATE_NAME}, by any thread; must not wait and must not throw
      */
-    public AuthoritativeServer(DnsServerSettings settings, Supplier<StateAge> stateAge) {
-        this(settings, stateAge, Ticker.SYSTEM, Epoll.isAvailable());
+    public AuthoritativeServer(DnsServerSettings settings, Supplier<Staleness> staleness) {
+        this(settings, staleness, Ticker.SYSTEM, Epoll.isAvailable());
     }
 
-    AuthoritativeServer(DnsServerSettings settings, Supplier<StateAge> stateAge, Ticker ticker, boolean epoll) {
+    AuthoritativeServer(DnsServerSettings settings, Supplier<Staleness> staleness, Ticker ticker, boolean epoll) {
         this.settings = settings;
-        this.stateAge = stateAge;
+        this.staleness = staleness;
         this.ticker = ticker;
         this.epoll = epoll;
-        this.tcpLimits = new PortLimits(
+        this.tcpLimits = new ConnectionLimits(
                 "dns", settings.tcp().maxConnections(), settings.tcp().maxConnectionsPerClient());
-        this.warnings = new Warnings(LOG, ticker);
+        this.warnings = new DnsLogThrottle(LOG, ticker);
         this.regions = new RegionNames(settings.regions());
         this.regionsFile = settings.regionsFile() == null ? null : new RegionsFile(settings.regionsFile(), regions);
         this.cookies = new Cookies(cookieSecret(settings));
-        DnsServerSettings.RateLimit limit = settings.rateLimit();
-        this.rate = limit.responsesPerSecond() == 0 ? null : new ResponseRate(limit.responsesPerSecond(), limit.slip());
+        DnsServerSettings.RateLimit rateLimit = settings.rateLimit();
+        this.rateLimiter = rateLimit.responsesPerSecond() == 0
+                ? null
+                : new ResponseRateLimiter(rateLimit.responsesPerSecond(), rateLimit.slip());
         List<Catalog.Zone> zones = new ArrayList<>();
         for (String zone : settings.zones().keySet()) {
             zones.add(new Catalog.Zone(zone, null));
-            histories.put(zone, new ZoneHistory());
+            journals.put(zone, new ZoneJournal());
         }
         this.catalog = new Catalog(zones, RegionTable.EMPTY, "");
         this.loops = new MultiThreadIoEventLoopGroup(
@@ -122,20 +124,20 @@ public final class AuthoritativeServer implements AutoCloseable {
                 epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
         // Of 1 MB chunks, one arena a thread: a batch and its responses have 200 KB at most.
         this.allocator = new PooledByteBufAllocator(true, 0, settings.threads(), 8_192, 7, 256, 64, true);
-        this.side = new MultiThreadIoEventLoopGroup(
+        this.notifyLoop = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory("dns-notify", true), NioIoHandler.newFactory());
-        this.notifier = new Notifier(settings, metrics, warnings, side);
-        this.longWay = new LongWay(settings, metrics, warnings, shared, shared::responder);
+        this.notifier = new NotifySender(settings, metrics, warnings, notifyLoop);
+        this.transferHandler = new TransferHandler(settings, metrics, warnings, context, context::newResponder);
     }
 
     private static byte[] cookieSecret(DnsServerSettings settings) {
-        byte[] given = settings.cookieBytes();
-        if (given != null) {
-            return given;
+        byte[] configured = settings.cookieSecretBytes();
+        if (configured != null) {
+            return configured;
         }
-        byte[] drawn = new byte[Cookies.SECRET_BYTES];
-        new SecureRandom().nextBytes(drawn);
-        return drawn;
+        byte[] generated = new byte[Cookies.SECRET_BYTES];
+        new SecureRandom().nextBytes(generated);
+        return generated;
     }
 
     /**
@@ -147,18 +149,18 @@ public final class AuthoritativeServer implements AutoCloseable {
         try {
             if (regionsFile != null) {
                 RegionTable table = regionsFile.read();
-                replace(table);
-                side.scheduleWithFixedDelay(
+                setRegions(table);
+                notifyLoop.scheduleWithFixedDelay(
                         this::checkRegions, REGIONS_CHECK_MILLIS, REGIONS_CHECK_MILLIS, TimeUnit.MILLISECONDS);
             }
-            List<InetAddress> own = new ArrayList<>();
-            for (Endpoint endpoint : settings.listen()) {
+            List<InetAddress> localAddresses = new ArrayList<>();
+            for (HostPort endpoint : settings.listen()) {
                 InetAddress address = Address.getByAddress(endpoint.host());
-                own.add(address);
+                localAddresses.add(address);
                 listen(new InetSocketAddress(address, endpoint.port()));
             }
-            notifier.start(own);
-            started();
+            notifier.start(localAddresses);
+            markStarted();
         } catch (IOException e) {
             close();
             throw e;
@@ -179,21 +181,22 @@ public final class AuthoritativeServer implements AutoCloseable {
                     .channel(epoll ? EpollDatagramChannel.class : NioDatagramChannel.class)
                     // The usual allocator would fetch, and clear, new memory for each batch: it pools nothing as large.
                     .option(ChannelOption.ALLOCATOR, allocator)
-                    .option(ChannelOption.SO_RCVBUF, SOCKET_BYTES)
-                    .option(ChannelOption.SO_SNDBUF, SOCKET_BYTES)
+                    .option(ChannelOption.SO_RCVBUF, SOCKET_BUFFER_BYTES)
+                    .option(ChannelOption.SO_SNDBUF, SOCKET_BUFFER_BYTES)
                     .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(1 << 20, 2 << 20))
                     .option(
                             ChannelOption.RECVBUF_ALLOCATOR,
-                            new FixedRecvByteBufAllocator(UdpHandler.MAX_QUERY_BYTES * (epoll ? DATAGRAMS_AT_ONCE : 1))
-                                    .maxMessagesPerRead(BATCHES_AT_ONCE * (epoll ? 1 : DATAGRAMS_AT_ONCE)))
-                    .handler(new UdpHandler(shared));
+                            new FixedRecvByteBufAllocator(
+                                            UdpHandler.MAX_QUERY_BYTES * (epoll ? DATAGRAMS_PER_BATCH : 1))
+                                    .maxMessagesPerRead(BATCHES_PER_READ * (epoll ? 1 : DATAGRAMS_PER_BATCH)))
+                    .handler(new UdpHandler(context));
             if (epoll) {
                 udp.option(EpollChannelOption.MAX_DATAGRAM_PAYLOAD_SIZE, UdpHandler.MAX_QUERY_BYTES);
                 udp.option(EpollChannelOption.SO_REUSEPORT, sockets > 1);
             }
-            bound(udp.bind(address), "UDP", address);
+            awaitBind(udp.bind(address), "UDP", address);
         }
-        bound(
+        awaitBind(
                 new ServerBootstrap()
                         .group(loops)
                         .channel(epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class)
@@ -213,22 +216,22 @@ public final class AuthoritativeServer implements AutoCloseable {
                 address);
     }
 
-    private void bound(ChannelFuture bound, String transport, InetSocketAddress address) throws IOException {
-        bound.awaitUninterruptibly();
-        if (!bound.isSuccess()) {
+    private void awaitBind(ChannelFuture future, String transport, InetSocketAddress address) throws IOException {
+        future.awaitUninterruptibly();
+        if (!future.isSuccess()) {
             throw new IOException(
                     "dns server: can't listen on " + transport + " "
                             + address.getAddress().getHostAddress() + " port "
-                            + address.getPort() + ": " + bound.cause().getMessage()
+                            + address.getPort() + ": " + future.cause().getMessage()
                             + " (must be an address of this machine and a port nobody uses; below 1024 needs"
                             + " CAP_NET_BIND_SERVICE)",
-                    bound.cause());
+                    future.cause());
         }
-        channels.add(bound.channel());
+        channels.add(future.channel());
     }
 
     /** The limits of TCP connections. */
-    public PortLimits tcpLimits() {
+    public ConnectionLimits tcpLimits() {
         return tcpLimits;
     }
 
@@ -238,16 +241,16 @@ public final class AuthoritativeServer implements AutoCloseable {
             return;
         }
         String address = client.getAddress().getHostAddress();
-        if (!tcpLimits.opened(address, ticker.nanos())) {
-            metrics.tcpRefused.increment();
+        if (!tcpLimits.tryAcquire(address, ticker.nanos())) {
+            metrics.tcpRejected.increment();
             channel.close();
             return;
         }
-        channel.closeFuture().addListener(closed -> tcpLimits.closed(address));
-        PerThread own = shared.perThread.get();
+        channel.closeFuture().addListener(closed -> tcpLimits.release(address));
+        ThreadState threadState = context.threadStates.get();
         channel.pipeline()
                 .addLast(new LengthFieldBasedFrameDecoder(2 + TcpHandler.MAX_QUERY_BYTES, 0, 2, 0, 2))
-                .addLast(new TcpHandler(shared, ticker, own.responder, own.response, client));
+                .addLast(new TcpHandler(context, ticker, threadState.responder, threadState.response, client));
     }
 
     /**
@@ -257,29 +260,29 @@ public final class AuthoritativeServer implements AutoCloseable {
      */
     public synchronized ServeOutcome serve(ZoneContents contents) {
         Catalog.Zone zone = catalog.zone(contents.origin());
-        ZoneHistory history = histories.get(contents.origin());
-        if (zone == null || history == null) {
+        ZoneJournal journal = journals.get(contents.origin());
+        if (zone == null || journal == null) {
             throw new IllegalArgumentException("zone: " + contents.origin() + " (must be one of "
                     + settings.zones().keySet() + ")");
         }
         ZoneSnapshot before = zone.snapshot;
-        if (before != null && !ZoneContents.newer(contents.serial(), before.contents.serial())) {
-            return notNewer(contents, before.contents);
+        if (before != null && !ZoneContents.isNewer(contents.serial(), before.contents.serial())) {
+            return staleOutcome(contents, before.contents);
         }
         ZoneSnapshot after = ZoneSnapshot.of(contents, regions, before);
         if (before != null) {
-            history.add(before.contents, contents);
+            journal.add(before.contents, contents);
         }
         catalog = catalog.with(after);
-        if (started && answers) {
-            notifier.changed(contents);
+        if (started && ready) {
+            notifier.notifyChange(contents);
         }
         return new ServeOutcome(ServeOutcome.Result.SERVED, "");
     }
 
-    private static ServeOutcome notNewer(ZoneContents contents, ZoneContents served) {
+    private static ServeOutcome staleOutcome(ZoneContents contents, ZoneContents served) {
         if (contents.serial() == served.serial()
-                && contents.sameApex(served)
+                && contents.hasSameApex(served)
                 && contents.changedFrom(served).isEmpty()) {
             return new ServeOutcome(ServeOutcome.Result.UNCHANGED, "");
         }
@@ -292,43 +295,43 @@ public final class AuthoritativeServer implements AutoCloseable {
     /**
      * Answers only SERVFAIL from now on, with the reason.
      *
-     * @param sentence the reason for clients, not empty; 200 letters of it are sent
+     * @param message the reason for clients, not empty; 200 letters of it are sent
      */
-    public synchronized void notCaughtUp(String sentence) {
-        if (sentence.isBlank()) {
+    public synchronized void markNotCaughtUp(String message) {
+        if (message.isBlank()) {
             throw new IllegalArgumentException("sentence: blank (must say why)");
         }
-        answers = false;
-        catalog = catalog.notCaughtUp(sentence.substring(0, Math.min(MAX_SENTENCE_LETTERS, sentence.length())));
+        ready = false;
+        catalog = catalog.notReadyReason(message.substring(0, Math.min(MAX_MESSAGE_CHARS, message.length())));
     }
 
     /** Answers again, from the contents that were served last. Secondaries are notified, since they may have asked in vain. */
-    public synchronized void caughtUp() {
-        catalog = catalog.notCaughtUp("");
-        answers = true;
-        tellSecondaries();
+    public synchronized void markCaughtUp() {
+        catalog = catalog.notReadyReason("");
+        ready = true;
+        notifySecondaries();
     }
 
-    private synchronized void tellSecondaries() {
+    private synchronized void notifySecondaries() {
         for (Catalog.Zone zone : catalog.zones()) {
-            if (started && answers && zone.snapshot != null) {
-                notifier.changed(zone.snapshot.contents);
+            if (started && ready && zone.snapshot != null) {
+                notifier.notifyChange(zone.snapshot.contents);
             }
         }
     }
 
-    private synchronized void started() {
+    private synchronized void markStarted() {
         started = true;
-        tellSecondaries();
+        notifySecondaries();
     }
 
-    private synchronized void replace(RegionTable table) {
+    private synchronized void setRegions(RegionTable table) {
         catalog = catalog.with(table);
     }
 
     private void checkRegions() {
         if (regionsFile != null) {
-            regionsFile.check(this::replace);
+            regionsFile.reloadIfChanged(this::setRegions);
         }
     }
 
@@ -359,8 +362,8 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /** The problem with the regions file that keeps an older version in force; empty if there is none. */
-    public String regionsTrouble() {
-        return regionsFile == null ? "" : regionsFile.trouble();
+    public String regionsError() {
+        return regionsFile == null ? "" : regionsFile.failure();
     }
 
     /** Stops to answer, and frees the ports; returns when that is done. */
@@ -370,26 +373,26 @@ public final class AuthoritativeServer implements AutoCloseable {
             // First, by itself: a connection that is accepted while its thread ends can keep the port from being freed.
             channel.close().awaitUninterruptibly();
         }
-        longWay.close();
+        transferHandler.close();
         loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
-        side.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        notifyLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     }
 
     /** The objects that all connections of one thread share: only one connection is at work at a time. */
-    private static final class PerThread {
-        final Responder responder;
-        final byte[] response = new byte[Responder.MAX_BYTES];
+    private static final class ThreadState {
+        final QueryResponder responder;
+        final byte[] response = new byte[QueryResponder.MAX_BYTES];
 
-        PerThread(Responder responder) {
+        ThreadState(QueryResponder responder) {
             this.responder = responder;
         }
     }
 
-    private final class Shared implements Serving, LongWay.Zones {
-        final FastThreadLocal<PerThread> perThread = new FastThreadLocal<>() {
+    private final class SharedContext implements ServerContext, TransferHandler.ZoneSource {
+        final FastThreadLocal<ThreadState> threadStates = new FastThreadLocal<>() {
             @Override
-            protected PerThread initialValue() {
-                return new PerThread(responder());
+            protected ThreadState initialValue() {
+                return new ThreadState(newResponder());
             }
         };
 
@@ -401,21 +404,21 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
 
         @Override
-        public Responder responder() {
-            return new Responder(
+        public QueryResponder newResponder() {
+            return new QueryResponder(
                     metrics,
-                    rate,
+                    rateLimiter,
                     settings.rateLimit().exempt(),
                     settings.clientSubnetFrom(),
                     cookies,
                     settings.serverId(),
-                    stateAge,
+                    staleness,
                     catalog);
         }
 
         @Override
-        public void refresh(Responder responder) {
-            responder.at(catalog, ticker.nanos(), System.currentTimeMillis() / 1_000);
+        public void refresh(QueryResponder responder) {
+            responder.refresh(catalog, ticker.nanos(), System.currentTimeMillis() / 1_000);
         }
 
         @Override
@@ -424,13 +427,13 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
 
         @Override
-        public Warnings warnings() {
+        public DnsLogThrottle warnings() {
             return warnings;
         }
 
         @Override
-        public LongWay longWay() {
-            return longWay;
+        public TransferHandler transferHandler() {
+            return transferHandler;
         }
 
         @Override
@@ -444,17 +447,17 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
 
         @Override
-        public ZoneHistory history(String zone) {
-            ZoneHistory history = histories.get(zone);
-            if (history == null) {
-                throw new IllegalArgumentException("zone: " + zone + " (must be one of " + histories.keySet() + ")");
+        public ZoneJournal journal(String zone) {
+            ZoneJournal journal = journals.get(zone);
+            if (journal == null) {
+                throw new IllegalArgumentException("zone: " + zone + " (must be one of " + journals.keySet() + ")");
             }
-            return history;
+            return journal;
         }
 
         @Override
-        public void has(String zone, InetSocketAddress client, long serial) {
-            notifier.has(zone, client, serial);
+        public void recordTransfer(String zone, InetSocketAddress client, long serial) {
+            notifier.recordTransfer(zone, client, serial);
         }
     }
 }

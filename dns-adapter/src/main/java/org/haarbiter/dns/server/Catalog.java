@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param zones the zones, longest names first, so that the first match is the closest
  * @param regions which addresses are in which region
- * @param notCaughtUp why this server doesn't answer, as a sentence; empty where it does
+ * @param notReadyReason why this server doesn't answer, as a sentence; empty where it does
  */
-record Catalog(List<Zone> zones, RegionTable regions, String notCaughtUp) {
+record Catalog(List<Zone> zones, RegionTable regions, String notReadyReason) {
 
     /** A zone that this server is responsible for, whether or not it has the contents yet. */
     static final class Zone {
@@ -52,14 +52,14 @@ record Catalog(List<Zone> zones, RegionTable regions, String notCaughtUp) {
         for (Zone zone : zones) {
             changed.add(zone.name.equals(snapshot.contents.origin()) ? new Zone(zone.name, snapshot) : zone);
         }
-        return new Catalog(changed, regions, notCaughtUp);
+        return new Catalog(changed, regions, notReadyReason);
     }
 
     Catalog with(RegionTable table) {
-        return new Catalog(zones, table, notCaughtUp);
+        return new Catalog(zones, table, notReadyReason);
     }
 
-    Catalog notCaughtUp(String sentence) {
-        return new Catalog(zones, regions, sentence);
+    Catalog notReadyReason(String message) {
+        return new Catalog(zones, regions, message);
     }
 }

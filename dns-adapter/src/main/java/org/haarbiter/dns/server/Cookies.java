@@ -27,8 +27,8 @@ final class Cookies {
         if (secret.length != SECRET_BYTES) {
             throw new IllegalArgumentException("cookie secret: " + secret.length + " bytes (must be 16)");
         }
-        key0 = littleLong(secret, 0);
-        key1 = littleLong(secret, 8);
+        key0 = readLongLe(secret, 0);
+        key1 = readLongLe(secret, 8);
     }
 
     /**
@@ -37,56 +37,56 @@ final class Cookies {
      * @param cookie the array with the 8 bytes of the client cookie, and room for 16 more behind them
      * @param seconds the time in seconds since 1970
      */
-    void write(byte[] cookie, int at, long high, long low, long seconds) {
-        cookie[at + 8] = VERSION;
-        cookie[at + 9] = 0;
-        cookie[at + 10] = 0;
-        cookie[at + 11] = 0;
-        Wire.putInt(cookie, at + 12, (int) seconds);
-        long hash = hash(cookie, at, high, low);
+    void write(byte[] cookie, int offset, long high, long low, long seconds) {
+        cookie[offset + 8] = VERSION;
+        cookie[offset + 9] = 0;
+        cookie[offset + 10] = 0;
+        cookie[offset + 11] = 0;
+        WireFormat.putInt(cookie, offset + 12, (int) seconds);
+        long hash = hash(cookie, offset, high, low);
         for (int i = 0; i < 8; i++) {
-            cookie[at + 16 + i] = (byte) (hash >>> (8 * i));
+            cookie[offset + 16 + i] = (byte) (hash >>> (8 * i));
         }
     }
 
     /** True where 24 bytes are a client cookie and the server cookie that was made for it, at this address, not long ago. */
-    boolean valid(byte[] cookie, int at, long high, long low, long seconds) {
-        if (cookie[at + 8] != VERSION) {
+    boolean isValid(byte[] cookie, int offset, long high, long low, long seconds) {
+        if (cookie[offset + 8] != VERSION) {
             return false;
         }
-        int age = age(cookie, at, seconds);
+        int age = age(cookie, offset, seconds);
         return age <= MAX_AGE_SECONDS
                 && age >= -MAX_AHEAD_SECONDS
-                && littleLong(cookie, at + 16) == hash(cookie, at, high, low);
+                && readLongLe(cookie, offset + 16) == hash(cookie, offset, high, low);
     }
 
     /** True where a valid cookie is so young that the client may keep it. */
-    boolean fresh(byte[] cookie, int at, long seconds) {
-        return age(cookie, at, seconds) <= RENEW_AGE_SECONDS;
+    boolean isFresh(byte[] cookie, int offset, long seconds) {
+        return age(cookie, offset, seconds) <= RENEW_AGE_SECONDS;
     }
 
     /** The cookie's age, computed modulo 2^32 seconds (RFC 9018 4.3). */
-    private static int age(byte[] cookie, int at, long seconds) {
-        return (int) seconds - Wire.getInt(cookie, at + 12);
+    private static int age(byte[] cookie, int offset, long seconds) {
+        return (int) seconds - WireFormat.getInt(cookie, offset + 12);
     }
 
     /** The hash over client cookie, version, reserved bytes, time stamp and the client's address. */
-    private long hash(byte[] cookie, int at, long high, long low) {
+    private long hash(byte[] cookie, int offset, long high, long low) {
         SipHash hash = new SipHash(key0, key1);
-        hash.word(littleLong(cookie, at));
-        hash.word(littleLong(cookie, at + 8));
-        if (high == 0 && low >>> 32 == Network.IPV4_LOW >>> 32) {
-            return hash.end(Integer.reverseBytes((int) low) & 0xffff_ffffL, 20);
+        hash.update(readLongLe(cookie, offset));
+        hash.update(readLongLe(cookie, offset + 8));
+        if (high == 0 && low >>> 32 == Cidr.IPV4_LOW >>> 32) {
+            return hash.finish(Integer.reverseBytes((int) low) & 0xffff_ffffL, 20);
         }
-        hash.word(Long.reverseBytes(high));
-        hash.word(Long.reverseBytes(low));
-        return hash.end(0, 32);
+        hash.update(Long.reverseBytes(high));
+        hash.update(Long.reverseBytes(low));
+        return hash.finish(0, 32);
     }
 
-    private static long littleLong(byte[] bytes, int at) {
+    private static long readLongLe(byte[] bytes, int offset) {
         long value = 0;
         for (int i = 7; i >= 0; i--) {
-            value = (value << 8) | (bytes[at + i] & 0xff);
+            value = (value << 8) | (bytes[offset + i] & 0xff);
         }
         return value;
     }
@@ -105,16 +105,16 @@ final class Cookies {
             v3 = 0x7465646279746573L ^ key1;
         }
 
-        void word(long word) {
+        void update(long word) {
             v3 ^= word;
             round();
             round();
             v0 ^= word;
         }
 
-        /** The hash; {@code rest} holds the bytes behind the last whole word. */
-        long end(long rest, int length) {
-            word(rest | ((long) length << 56));
+        /** The hash; {@code tail} holds the bytes behind the last whole word. */
+        long finish(long tail, int length) {
+            update(tail | ((long) length << 56));
             v2 ^= 0xff;
             round();
             round();

@@ -47,15 +47,15 @@ public final class DnsServerMetrics {
     final LongAdder rateDropped = new LongAdder();
     final LongAdder overloadDropped = new LongAdder();
     final LongAdder sendFailures = new LongAdder();
-    final LongAdder tcpRefused = new LongAdder();
+    final LongAdder tcpRejected = new LongAdder();
     final LongAdder fullTransfers = new LongAdder();
     final LongAdder incrementalTransfers = new LongAdder();
     final LongAdder failedTransfers = new LongAdder();
-    final LongAdder refusedTransfers = new LongAdder();
+    final LongAdder rejectedTransfers = new LongAdder();
     final LongAdder badSignatures = new LongAdder();
     final LongAdder notifiesSent = new LongAdder();
     final LongAdder notifyFailures = new LongAdder();
-    final LongAdder defects = new LongAdder();
+    final LongAdder internalErrors = new LongAdder();
     private final LongAdder[] byRcode = new LongAdder[RCODES];
 
     /** Creates the counters, all zero. */
@@ -65,7 +65,7 @@ public final class DnsServerMetrics {
         }
     }
 
-    void responded(int rcode) {
+    void countResponse(int rcode) {
         byRcode[rcode].increment();
     }
 
@@ -81,7 +81,7 @@ public final class DnsServerMetrics {
      * @param dropped the queries and responses that a limit or a fault held back
      * @param transfers the transfers of zones, and the notifications that set them off
      * @param badSignatures queries with an unknown key, a wrong signature or a wrong time
-     * @param defects queries without an answer because of a defect of this program
+     * @param internalErrors queries without an answer because of a defect of this program
      */
     public record Snapshot(
             long udpQueries,
@@ -93,7 +93,7 @@ public final class DnsServerMetrics {
             Dropped dropped,
             Transfers transfers,
             long badSignatures,
-            long defects) {
+            long internalErrors) {
         /**
          * The queries and responses that a limit or a fault held back.
          *
@@ -101,10 +101,10 @@ public final class DnsServerMetrics {
          * @param rateDropped responses that the rate limit held back
          * @param overloadDropped packets that weren't looked at, or not answered, because a queue was full
          * @param sendFailures responses that the kernel didn't take
-         * @param tcpRefused connections closed at once because there were too many
+         * @param tcpRejected connections closed at once because there were too many
          */
         public record Dropped(
-                long rateSlipped, long rateDropped, long overloadDropped, long sendFailures, long tcpRefused) {}
+                long rateSlipped, long rateDropped, long overloadDropped, long sendFailures, long tcpRejected) {}
 
         /**
          * The transfers of zones, and the notifications that set them off.
@@ -112,12 +112,12 @@ public final class DnsServerMetrics {
          * @param full zones sent as a whole
          * @param incremental changes of a zone sent
          * @param failed transfers that began and didn't come to their end
-         * @param refused transfers that weren't allowed
+         * @param rejected transfers that weren't allowed
          * @param notifiesSent notifications sent, repetitions included
          * @param notifyFailures notifications that a secondary didn't acknowledge in all attempts, or refused
          */
         public record Transfers(
-                long full, long incremental, long failed, long refused, long notifiesSent, long notifyFailures) {}
+                long full, long incremental, long failed, long rejected, long notifiesSent, long notifyFailures) {}
     }
 
     /** Reads all counts. */
@@ -141,15 +141,15 @@ public final class DnsServerMetrics {
                         rateDropped.sum(),
                         overloadDropped.sum(),
                         sendFailures.sum(),
-                        tcpRefused.sum()),
+                        tcpRejected.sum()),
                 new Snapshot.Transfers(
                         fullTransfers.sum(),
                         incrementalTransfers.sum(),
                         failedTransfers.sum(),
-                        refusedTransfers.sum(),
+                        rejectedTransfers.sum(),
                         notifiesSent.sum(),
                         notifyFailures.sum()),
                 badSignatures.sum(),
-                defects.sum());
+                internalErrors.sum());
     }
 }

@@ -13,11 +13,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.OwnerOnlyFile;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
@@ -38,17 +38,17 @@ import org.xbill.DNS.Address;
  * @param clientSubnetFrom resolvers that are believed when they tell their client's network
  */
 public record DnsServerSettings(
-        List<Endpoint> listen,
+        List<HostPort> listen,
         int threads,
         String serverId,
         SortedMap<String, Zone> zones,
-        SortedMap<String, SigningKey> keys,
+        SortedMap<String, TsigKey> keys,
         RateLimit rateLimit,
         TcpLimits tcp,
         String cookieSecret,
         List<String> regions,
         @Nullable Path regionsFile,
-        List<Network> clientSubnetFrom) {
+        List<Cidr> clientSubnetFrom) {
 
     private static final int MAX_REGIONS = 64;
     private static final int MAX_SERVER_ID_BYTES = 64;
@@ -57,7 +57,7 @@ public record DnsServerSettings(
     private static final String NETWORK_EXPECTED = "a network, such as 10.1.0.0/16 or fd00:1::/32";
 
     /** The networks that cover all addresses. */
-    public static final List<Network> EVERYBODY = List.of(Network.parse("0.0.0.0/0"), Network.parse("::/0"));
+    public static final List<Cidr> ALL_NETWORKS = List.of(Cidr.parse("0.0.0.0/0"), Cidr.parse("::/0"));
 
     /**
      * The settings of one zone.
@@ -66,7 +66,7 @@ public record DnsServerSettings(
      * @param transferNetworks the networks whose clients may copy the zone without a signature
      * @param secondaries the servers that are notified of each change
      */
-    public record Zone(List<String> transferKeys, List<Network> transferNetworks, List<Secondary> secondaries) {
+    public record Zone(List<String> transferKeys, List<Cidr> transferNetworks, List<Secondary> secondaries) {
         /** Copies the lists. */
         public Zone {
             transferKeys = transferKeys.stream().map(ZoneContents::origin).toList();
@@ -75,7 +75,7 @@ public record DnsServerSettings(
         }
 
         /** The settings of a zone that nobody may copy. */
-        public static Zone closed() {
+        public static Zone noTransfers() {
             return new Zone(List.of(), List.of(), List.of());
         }
     }
@@ -86,7 +86,7 @@ public record DnsServerSettings(
      * @param address the address at which it takes notifications, a literal
      * @param key the key that signs the notifications; empty for none
      */
-    public record Secondary(Endpoint address, String key) {
+    public record Secondary(HostPort address, String key) {
         /** Completes the key's name. */
         public Secondary {
             key = key.isEmpty() ? "" : ZoneContents.origin(key);
@@ -101,9 +101,9 @@ public record DnsServerSettings(
      *     TCP. 0 to 100, 0 for none
      * @param exempt networks without a limit
      */
-    public record RateLimit(int responsesPerSecond, int slip, List<Network> exempt) {
+    public record RateLimit(int responsesPerSecond, int slip, List<Cidr> exempt) {
         /** The default limit: more than a network of resolvers asks for, and too little to make an attack worthwhile. */
-        public static final RateLimit USUAL = new RateLimit(5_000, 2, List.of());
+        public static final RateLimit DEFAULTS = new RateLimit(5_000, 2, List.of());
 
         /** Copies the list. */
         public RateLimit {
@@ -118,42 +118,42 @@ public record DnsServerSettings(
      */
     public DnsServerSettings {
         listen = List.copyOf(listen);
-        zones = copy(zones);
-        keys = copy(keys);
+        zones = normalizeKeys(zones);
+        keys = normalizeKeys(keys);
         regions = List.copyOf(regions);
         clientSubnetFrom = List.copyOf(clientSubnetFrom);
-        List<Mistake> mistakes = new ArrayList<>();
-        checkListen(listen, mistakes);
-        range("threads", threads, 1, 64, mistakes);
-        range("max-connections", tcp.maxConnections(), 1, 100_000, mistakes);
-        range(
+        List<ValidationError> errors = new ArrayList<>();
+        checkListen(listen, errors);
+        checkRange("threads", threads, 1, 64, errors);
+        checkRange("max-connections", tcp.maxConnections(), 1, 100_000, errors);
+        checkRange(
                 "max-connections-per-client",
                 tcp.maxConnectionsPerClient(),
                 1,
                 Math.max(1, tcp.maxConnections()),
-                mistakes);
-        range("idle-millis", tcp.idleMillis(), 100, 600_000, mistakes);
-        range("rate-limit responses-per-second", rateLimit.responsesPerSecond(), 0, 1_000_000, mistakes);
-        range("rate-limit slip", rateLimit.slip(), 0, 100, mistakes);
+                errors);
+        checkRange("idle-millis", tcp.idleTimeoutMillis(), 100, 600_000, errors);
+        checkRange("rate-limit responses-per-second", rateLimit.responsesPerSecond(), 0, 1_000_000, errors);
+        checkRange("rate-limit slip", rateLimit.slip(), 0, 100, errors);
         if (serverId.getBytes(StandardCharsets.UTF_8).length > MAX_SERVER_ID_BYTES) {
-            mistakes.add(new Mistake(
+            errors.add(new ValidationError(
                     "server-id", "'" + serverId + "'", "must have at most " + MAX_SERVER_ID_BYTES + " bytes"));
         }
         if (!cookieSecret.isEmpty() && !SECRET.matcher(cookieSecret).matches()) {
-            mistakes.add(new Mistake(
+            errors.add(new ValidationError(
                     "cookie secret",
                     cookieSecret.length() + " characters",
                     "must be 32 hexadecimal digits; make them with: openssl rand -hex 16"));
         }
-        checkZones(zones, keys, mistakes);
-        checkRegions(regions, regionsFile, mistakes);
-        if (!mistakes.isEmpty()) {
-            throw new InvalidSettingsException(mistakes);
+        checkZones(zones, keys, errors);
+        checkRegions(regions, regionsFile, errors);
+        if (!errors.isEmpty()) {
+            throw new InvalidSettingsException(errors);
         }
     }
 
     /** An invalid value of a key, and what was expected. */
-    private record Mistake(String key, String value, String expected) {
+    private record ValidationError(String key, String value, String expected) {
         @Override
         public String toString() {
             return key + ": " + value + " (" + expected + ")";
@@ -164,11 +164,11 @@ public record DnsServerSettings(
     private static final class InvalidSettingsException extends IllegalArgumentException {
         private static final long serialVersionUID = 1;
 
-        private final transient List<Mistake> mistakes;
+        private final transient List<ValidationError> errors;
 
-        InvalidSettingsException(List<Mistake> mistakes) {
-            super(mistakes.stream().map(Mistake::toString).collect(Collectors.joining("\n")));
-            this.mistakes = List.copyOf(mistakes);
+        InvalidSettingsException(List<ValidationError> errors) {
+            super(errors.stream().map(ValidationError::toString).collect(Collectors.joining("\n")));
+            this.errors = List.copyOf(errors);
         }
     }
 
@@ -177,29 +177,29 @@ public record DnsServerSettings(
      *
      * @param maxConnections the most TCP connections, 1 to 100,000
      * @param maxConnectionsPerClient the most TCP connections from one address, 1 to {@code maxConnections}
-     * @param idleMillis the time after which a TCP connection without a query is closed, 100 to 600,000
+     * @param idleTimeoutMillis the time after which a TCP connection without a query is closed, 100 to 600,000
      */
-    public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleMillis) {}
+    public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleTimeoutMillis) {}
 
-    private static <V> SortedMap<String, V> copy(Map<String, V> map) {
+    private static <V> SortedMap<String, V> normalizeKeys(Map<String, V> map) {
         TreeMap<String, V> copy = new TreeMap<>();
         map.forEach((name, value) -> copy.put(ZoneContents.origin(name), value));
         return Collections.unmodifiableSortedMap(copy);
     }
 
-    private static void checkListen(List<Endpoint> listen, List<Mistake> mistakes) {
+    private static void checkListen(List<HostPort> listen, List<ValidationError> errors) {
         if (listen.isEmpty() || listen.size() > 16) {
-            mistakes.add(new Mistake("listen", listen.size() + " addresses", "must be 1 to 16"));
+            errors.add(new ValidationError("listen", listen.size() + " addresses", "must be 1 to 16"));
         }
-        for (Endpoint endpoint : listen) {
-            byte[] four = Address.toByteArray(endpoint.host(), Address.IPv4);
-            byte[] address = four == null ? Address.toByteArray(endpoint.host(), Address.IPv6) : four;
-            boolean any = true;
+        for (HostPort endpoint : listen) {
+            byte[] ipv4 = Address.toByteArray(endpoint.host(), Address.IPv4);
+            byte[] address = ipv4 == null ? Address.toByteArray(endpoint.host(), Address.IPv6) : ipv4;
+            boolean isWildcard = true;
             for (byte octet : address == null ? new byte[] {1} : address) {
-                any &= octet == 0;
+                isWildcard &= octet == 0;
             }
-            if (address == null || any) {
-                mistakes.add(new Mistake(
+            if (address == null || isWildcard) {
+                errors.add(new ValidationError(
                         "listen",
                         endpoint.toString(),
                         "must be an address of this machine, IPv4 or IPv6; where it has several, list each that"
@@ -209,100 +209,104 @@ public record DnsServerSettings(
     }
 
     private static void checkZones(
-            SortedMap<String, Zone> zones, SortedMap<String, SigningKey> keys, List<Mistake> mistakes) {
+            SortedMap<String, Zone> zones, SortedMap<String, TsigKey> keys, List<ValidationError> errors) {
         if (zones.isEmpty() || zones.size() > 64) {
-            mistakes.add(new Mistake("zones", Integer.toString(zones.size()), "must be 1 to 64"));
+            errors.add(new ValidationError("zones", Integer.toString(zones.size()), "must be 1 to 64"));
         }
         zones.forEach((name, zone) -> {
-            if (name.equals(".") || WireName.problem(name, false) != null) {
-                mistakes.add(
-                        new Mistake(
+            if (name.equals(".") || WireName.validate(name, false) != null) {
+                errors.add(
+                        new ValidationError(
                                 "zones",
                                 "'" + name + "'",
                                 "must be a domain name of at most 255 bytes, with labels of 1 to 63 letters, digits, '-' or '_'"));
             }
             for (String key : zone.transferKeys()) {
-                checkKey("zones " + name + " transfer-keys", key, keys, mistakes);
+                checkKey("zones " + name + " transfer-keys", key, keys, errors);
             }
-            List<Endpoint> seen = new ArrayList<>();
+            List<HostPort> seen = new ArrayList<>();
             for (Secondary secondary : zone.secondaries()) {
-                String what = "zones " + name + " secondaries " + secondary.address();
+                String path = "zones " + name + " secondaries " + secondary.address();
                 String host = secondary.address().host();
                 if (Address.toByteArray(host, Address.IPv4) == null
                         && Address.toByteArray(host, Address.IPv6) == null) {
-                    mistakes.add(new Mistake(what, host, "must be an IPv4 or IPv6 address"));
+                    errors.add(new ValidationError(path, host, "must be an IPv4 or IPv6 address"));
                 }
                 if (seen.contains(secondary.address())) {
-                    mistakes.add(new Mistake(what, "listed twice", "must be listed once"));
+                    errors.add(new ValidationError(path, "listed twice", "must be listed once"));
                 }
                 seen.add(secondary.address());
                 if (!secondary.key().isEmpty()) {
-                    checkKey(what + " key", secondary.key(), keys, mistakes);
+                    checkKey(path + " key", secondary.key(), keys, errors);
                 }
             }
         });
     }
 
-    private static void checkKey(String what, String key, SortedMap<String, SigningKey> keys, List<Mistake> mistakes) {
+    private static void checkKey(
+            String path, String key, SortedMap<String, TsigKey> keys, List<ValidationError> errors) {
         if (!keys.containsKey(key)) {
-            mistakes.add(new Mistake(
-                    what,
+            errors.add(new ValidationError(
+                    path,
                     key,
                     "must be one of keys: " + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
         }
     }
 
-    private static void checkRegions(List<String> regions, @Nullable Path file, List<Mistake> mistakes) {
+    private static void checkRegions(List<String> regions, @Nullable Path file, List<ValidationError> errors) {
         if (regions.size() > MAX_REGIONS || regions.stream().distinct().count() < regions.size()) {
-            mistakes.add(new Mistake("regions", regions.toString(), "must be at most " + MAX_REGIONS + ", each once"));
+            errors.add(new ValidationError(
+                    "regions", regions.toString(), "must be at most " + MAX_REGIONS + ", each once"));
         }
         for (String region : regions) {
-            if (!Section.NAME.matcher(region).matches()) {
-                mistakes.add(new Mistake("regions", "'" + region + "'", "must be letters, digits, '.', '_' or '-'"));
+            if (!SettingsSection.NAME.matcher(region).matches()) {
+                errors.add(
+                        new ValidationError("regions", "'" + region + "'", "must be letters, digits, '.', '_' or '-'"));
             }
         }
         if (regions.isEmpty() == (file != null)) {
-            mistakes.add(
+            errors.add(
                     file == null
-                            ? new Mistake(
+                            ? new ValidationError(
                                     "regions-file", "missing", "must say which networks are in which of " + regions)
-                            : new Mistake("regions", "none", "must list those that stand in " + file));
+                            : new ValidationError("regions", "none", "must list those that stand in " + file));
         }
     }
 
-    private static void range(String what, int value, int min, int max, List<Mistake> mistakes) {
+    private static void checkRange(String path, int value, int min, int max, List<ValidationError> errors) {
         if (value < min || value > max) {
-            mistakes.add(new Mistake(what, Integer.toString(value), "must be " + min + " to " + max));
+            errors.add(new ValidationError(path, Integer.toString(value), "must be " + min + " to " + max));
         }
     }
 
     /** Settings for a server of these zones, with the usual limits and no transfers allowed. */
-    public static DnsServerSettings usual(Endpoint listen, List<String> zones) {
-        TreeMap<String, Zone> closed = new TreeMap<>();
-        zones.forEach(zone -> closed.put(zone, Zone.closed()));
+    public static DnsServerSettings defaults(HostPort listen, List<String> zones) {
+        TreeMap<String, Zone> zoneSettings = new TreeMap<>();
+        zones.forEach(zone -> zoneSettings.put(zone, Zone.noTransfers()));
         return new DnsServerSettings(
                 List.of(listen),
                 1,
                 "",
-                closed,
+                zoneSettings,
                 new TreeMap<>(),
-                RateLimit.USUAL,
+                RateLimit.DEFAULTS,
                 new TcpLimits(1_000, 100, 10_000),
                 "",
                 List.of(),
                 null,
-                EVERYBODY);
+                ALL_NETWORKS);
     }
 
     /** Reads a section of a settings file. Mistakes are noted in the section, and some legal settings are returned instead. */
-    public static DnsServerSettings read(Section section) {
-        Map<String, SigningKey> keys = keys(section);
+    public static DnsServerSettings read(SettingsSection section) {
+        Map<String, TsigKey> keys = keys(section);
         SortedMap<String, Zone> zones = new TreeMap<>();
-        for (Map.Entry<String, Section> zone : section.sectionMap("zones").entrySet()) {
+        for (Map.Entry<String, SettingsSection> zone :
+                section.sectionMap("zones").entrySet()) {
             zones.put(ZoneContents.origin(zone.getKey()), zone(zone.getValue()));
         }
-        Section rate = section.section("rate-limit");
-        List<Endpoint> listen = section.endpoints("listen", 1, 16);
+        SettingsSection rateSection = section.section("rate-limit");
+        List<HostPort> listen = section.hostPorts("listen", 1, 16);
         boolean regional = section.has("regions-file");
         int maxConnections = section.intAt("max-connections", 1_000, 1, 100_000);
         try {
@@ -313,33 +317,35 @@ public record DnsServerSettings(
                     zones,
                     new TreeMap<>(keys),
                     new RateLimit(
-                            rate.intAt("responses-per-second", RateLimit.USUAL.responsesPerSecond(), 0, 1_000_000),
-                            rate.intAt("slip", RateLimit.USUAL.slip(), 0, 100),
-                            networks(rate, "exempt", List.of())),
+                            rateSection.intAt(
+                                    "responses-per-second", RateLimit.DEFAULTS.responsesPerSecond(), 0, 1_000_000),
+                            rateSection.intAt("slip", RateLimit.DEFAULTS.slip(), 0, 100),
+                            networks(rateSection, "exempt", List.of())),
                     new TcpLimits(
                             maxConnections,
                             section.intAt(
                                     "max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
                             section.intAt("idle-millis", 10_000, 100, 600_000)),
                     cookieSecret(section),
-                    section.strings("regions", 0, MAX_REGIONS, Section.NAME, "a region's name"),
+                    section.strings("regions", 0, MAX_REGIONS, SettingsSection.NAME, "a region's name"),
                     regional ? section.path("regions-file") : null,
-                    networks(section, "client-subnet-from", EVERYBODY));
+                    networks(section, "client-subnet-from", ALL_NETWORKS));
         } catch (InvalidSettingsException e) {
-            e.mistakes.forEach(mistake -> section.check(false, mistake.key(), mistake.value(), mistake.expected()));
-            return usual(new Endpoint("127.0.0.1", 53), List.of("invalid."));
+            e.errors.forEach(error -> section.check(false, error.key(), error.value(), error.expected()));
+            return defaults(new HostPort("127.0.0.1", 53), List.of("invalid."));
         }
     }
 
-    private static Map<String, SigningKey> keys(Section section) {
-        Map<String, SigningKey> keys = new LinkedHashMap<>();
-        for (Section key : section.sections("keys")) {
+    private static Map<String, TsigKey> keys(SettingsSection section) {
+        Map<String, TsigKey> keys = new LinkedHashMap<>();
+        for (SettingsSection key : section.sections("keys")) {
             Path file = key.path("key-file");
-            String algorithm = key.string("algorithm", SigningKey.DEFAULT_ALGORITHM);
+            String algorithm = key.string("algorithm", TsigKey.DEFAULT_ALGORITHM);
             try {
                 Credentials credentials = Credentials.read(file);
-                SigningKey read = new SigningKey(credentials.user(), algorithm, credentials.password());
-                key.check(keys.put(read.name(), read) == null, "key-file", file, "must hold a key of another name");
+                TsigKey tsigKey = new TsigKey(credentials.user(), algorithm, credentials.password());
+                key.check(
+                        keys.put(tsigKey.name(), tsigKey) == null, "key-file", file, "must hold a key of another name");
             } catch (SettingsException e) {
                 key.check(
                         false,
@@ -353,25 +359,25 @@ public record DnsServerSettings(
         return keys;
     }
 
-    private static Zone zone(Section section) {
+    private static Zone zone(SettingsSection section) {
         List<Secondary> secondaries = new ArrayList<>();
-        for (Section secondary : section.sections("secondaries")) {
-            secondaries.add(new Secondary(secondary.endpoint("address"), secondary.string("key", "")));
+        for (SettingsSection secondary : section.sections("secondaries")) {
+            secondaries.add(new Secondary(secondary.hostPort("address"), secondary.string("key", "")));
         }
         return new Zone(
-                section.strings("transfer-keys", 0, 64, Section.NAME, "the name of one of keys"),
+                section.strings("transfer-keys", 0, 64, SettingsSection.NAME, "the name of one of keys"),
                 networks(section, "transfer-networks", List.of()),
                 secondaries);
     }
 
-    private static List<Network> networks(Section section, String key, List<Network> fallback) {
+    private static List<Cidr> networks(SettingsSection section, String key, List<Cidr> fallback) {
         if (!section.has(key)) {
             return fallback;
         }
-        List<Network> networks = new ArrayList<>();
+        List<Cidr> networks = new ArrayList<>();
         for (String text : section.strings(key, 0, 1_000, NETWORK, NETWORK_EXPECTED)) {
             try {
-                networks.add(Network.parse(text));
+                networks.add(Cidr.parse(text));
             } catch (IllegalArgumentException e) {
                 section.check(false, key, text, String.valueOf(e.getMessage()));
             }
@@ -379,7 +385,7 @@ public record DnsServerSettings(
         return networks;
     }
 
-    private static String cookieSecret(Section section) {
+    private static String cookieSecret(SettingsSection section) {
         if (!section.has("cookie-secret-file")) {
             return "";
         }
@@ -397,7 +403,7 @@ public record DnsServerSettings(
     }
 
     /** The cookie secret, 16 bytes; null if it is to be drawn at random. */
-    byte @Nullable [] cookieBytes() {
+    byte @Nullable [] cookieSecretBytes() {
         return cookieSecret.isEmpty() ? null : HexFormat.of().parseHex(cookieSecret.toLowerCase(Locale.ROOT));
     }
 

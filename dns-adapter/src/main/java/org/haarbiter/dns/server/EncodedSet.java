@@ -12,58 +12,61 @@ import org.xbill.DNS.Address;
 final class EncodedSet {
 
     final int type;
-    private final Answer usual;
+    private final EncodedAnswer defaultAnswer;
     /** The answers by region number. An element is null if its region has no answer of its own; the array is empty if no region has. */
-    private final @Nullable Answer[] byRegion;
+    private final @Nullable EncodedAnswer[] byRegion;
 
-    EncodedSet(int type, Answer usual, @Nullable Answer[] byRegion) {
+    EncodedSet(int type, EncodedAnswer defaultAnswer, @Nullable EncodedAnswer[] byRegion) {
         this.type = type;
-        this.usual = usual;
+        this.defaultAnswer = defaultAnswer;
         this.byRegion = byRegion;
     }
 
     static EncodedSet of(RecordSet set, String origin, RegionNames regions) {
-        @Nullable Answer[] byRegion = new @Nullable Answer[set.byRegion().isEmpty() ? 0 : regions.size()];
+        @Nullable
+        EncodedAnswer[] byRegion = new @Nullable EncodedAnswer[set.byRegion().isEmpty() ? 0 : regions.size()];
         for (Map.Entry<String, List<RecordData>> region : set.byRegion().entrySet()) {
             byRegion[regions.number(region.getKey())] =
-                    answer(set, region.getValue(), set.shares().get(region.getKey()), origin);
+                    encodeAnswer(set, region.getValue(), set.weights().get(region.getKey()), origin);
         }
         return new EncodedSet(
-                set.type().code(), answer(set, set.usual(), set.shares().get(RecordSet.USUAL), origin), byRegion);
+                set.type().code(),
+                encodeAnswer(set, set.defaultRecords(), set.weights().get(RecordSet.DEFAULT_REGION), origin),
+                byRegion);
     }
 
     /** True where clients of different regions get different answers. */
-    boolean regional() {
+    boolean isRegional() {
         return byRegion.length > 0;
     }
 
     /** The answer for clients of a region; {@link RegionNames#NONE} stands for clients without a region. */
-    Answer of(int region) {
+    EncodedAnswer of(int region) {
         if (region < 0 || region >= byRegion.length) {
-            return usual;
+            return defaultAnswer;
         }
-        Answer own = byRegion[region];
-        return own == null ? usual : own;
+        EncodedAnswer regionAnswer = byRegion[region];
+        return regionAnswer == null ? defaultAnswer : regionAnswer;
     }
 
     /** How many bytes the records take in a response. */
-    static int bytes(RecordSet set, List<RecordData> data, String origin) {
-        return answer(set, data, null, origin).bytes.length;
+    static int encodedSize(RecordSet set, List<RecordData> data, String origin) {
+        return encodeAnswer(set, data, null, origin).bytes.length;
     }
 
-    private static Answer answer(
-            RecordSet set, List<RecordData> all, @Nullable Map<RecordData, Integer> shares, String origin) {
-        List<byte[]> encoded = new ArrayList<>(all.size());
-        List<Integer> parts = new ArrayList<>(all.size());
-        for (RecordData data : all) {
+    private static EncodedAnswer encodeAnswer(
+            RecordSet set, List<RecordData> records, @Nullable Map<RecordData, Integer> weightByRecord, String origin) {
+        List<byte[]> encoded = new ArrayList<>(records.size());
+        List<Integer> weights = new ArrayList<>(records.size());
+        for (RecordData data : records) {
             encoded.add(encode(data, origin));
-            parts.add(shares == null ? 1 : shares.getOrDefault(data, 1));
+            weights.add(weightByRecord == null ? 1 : weightByRecord.getOrDefault(data, 1));
         }
-        return new Answer(
+        return new EncodedAnswer(
                 set.type().code(),
                 set.ttlSeconds(),
                 encoded,
-                parts,
+                weights,
                 set.type() == RecordType.CNAME ? encoded.get(0) : null);
     }
 
@@ -89,19 +92,19 @@ final class EncodedSet {
         if (data instanceof RecordData.Alias alias) {
             return WireName.of(WireName.absolute(alias.target(), origin));
         }
-        return texts(((RecordData.Text) data).strings());
+        return encodeTexts(((RecordData.Text) data).strings());
     }
 
-    static byte[] texts(List<String> strings) {
+    static byte[] encodeTexts(List<String> strings) {
         int length = 0;
-        List<byte[]> all = new ArrayList<>();
+        List<byte[]> encoded = new ArrayList<>();
         for (String string : strings) {
             byte[] bytes = string.getBytes(StandardCharsets.UTF_8);
-            all.add(bytes);
+            encoded.add(bytes);
             length += 1 + bytes.length;
         }
         ByteBuffer buffer = ByteBuffer.allocate(length);
-        for (byte[] bytes : all) {
+        for (byte[] bytes : encoded) {
             buffer.put((byte) bytes.length).put(bytes);
         }
         return buffer.array();

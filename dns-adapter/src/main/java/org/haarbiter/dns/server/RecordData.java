@@ -14,7 +14,7 @@ public sealed interface RecordData {
 
     /** The reason why the data can't be served, as a sentence; null if it can. */
     @Nullable
-    String problem();
+    String validate();
 
     /**
      * Parses data in the form that a zone file has. A text is the exception: it is the whole value, whatever that contains.
@@ -31,9 +31,9 @@ public sealed interface RecordData {
         if (data.type() != type) {
             throw new IllegalArgumentException("'" + value + "' (must be what an " + type + " record holds)");
         }
-        String problem = data.problem();
-        if (problem != null) {
-            throw new IllegalArgumentException(type + ": " + problem);
+        String error = data.validate();
+        if (error != null) {
+            throw new IllegalArgumentException(type + ": " + error);
         }
         return data;
     }
@@ -50,7 +50,7 @@ public sealed interface RecordData {
         }
 
         @Override
-        public @Nullable String problem() {
+        public @Nullable String validate() {
             return Address.toByteArray(literal, type() == RecordType.A ? Address.IPv4 : Address.IPv6) == null
                     ? "'" + literal + "' (must be an IPv4 or IPv6 address)"
                     : null;
@@ -77,12 +77,12 @@ public sealed interface RecordData {
                             parts[3]);
                 }
             } catch (NumberFormatException e) {
-                throw new IllegalArgumentException(expected(value), e);
+                throw new IllegalArgumentException(formatError(value), e);
             }
-            throw new IllegalArgumentException(expected(value));
+            throw new IllegalArgumentException(formatError(value));
         }
 
-        private static String expected(String value) {
+        private static String formatError(String value) {
             return "'" + value + "' (must be PRIORITY WEIGHT PORT HOST, such as 0 10 3306 db1)";
         }
 
@@ -92,11 +92,11 @@ public sealed interface RecordData {
         }
 
         @Override
-        public @Nullable String problem() {
+        public @Nullable String validate() {
             if ((priority | weight | port) >>> 16 != 0) {
                 return "priority " + priority + ", weight " + weight + ", port " + port + " (each must be 0 to 65535)";
             }
-            return WireName.targetProblem(target);
+            return WireName.validateTarget(target);
         }
     }
 
@@ -116,16 +116,16 @@ public sealed interface RecordData {
             List<String> strings = new ArrayList<>();
             StringBuilder string = new StringBuilder();
             int bytes = 0;
-            for (int at = 0; at < text.length(); at += Character.charCount(text.codePointAt(at))) {
-                String letter = Character.toString(text.codePointAt(at));
-                int more = letter.getBytes(StandardCharsets.UTF_8).length;
-                if (bytes + more > 255) {
+            for (int offset = 0; offset < text.length(); offset += Character.charCount(text.codePointAt(offset))) {
+                String character = Character.toString(text.codePointAt(offset));
+                int charBytes = character.getBytes(StandardCharsets.UTF_8).length;
+                if (bytes + charBytes > 255) {
                     strings.add(string.toString());
                     string.setLength(0);
                     bytes = 0;
                 }
-                string.append(letter);
-                bytes += more;
+                string.append(character);
+                bytes += charBytes;
             }
             strings.add(string.toString());
             return new Text(strings);
@@ -142,7 +142,7 @@ public sealed interface RecordData {
         }
 
         @Override
-        public @Nullable String problem() {
+        public @Nullable String validate() {
             if (strings.isEmpty()) {
                 return "no text (must be one or more)";
             }
@@ -168,8 +168,8 @@ public sealed interface RecordData {
         }
 
         @Override
-        public @Nullable String problem() {
-            return WireName.targetProblem(target);
+        public @Nullable String validate() {
+            return WireName.validateTarget(target);
         }
     }
 }

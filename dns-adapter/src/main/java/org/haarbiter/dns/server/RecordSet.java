@@ -12,48 +12,51 @@ import java.util.TreeMap;
  *
  * @param type the type of all records
  * @param ttlSeconds how long resolvers may keep the records, 0 to 86400
- * @param usual the answer for secondaries, and for clients whose region is unknown or has no answer of its own; never empty
+ * @param defaultRecords the answer for secondaries, and for clients whose region is unknown or has no answer of its own; never empty
  * @param byRegion the answers that clients of a region get instead; never empty lists
- * @param shares by region, {@link #USUAL} for the usual answer: how often each record comes first, relative to the others, 1 to
- *     {@value ZoneContents#MAX_SHARE}. The records of an answer that isn't listed come first equally often
+ * @param weights by region, {@link #DEFAULT_REGION} for the usual answer: how often each record comes first, relative to the others, 1 to
+ *     {@value ZoneContents#MAX_WEIGHT}. The records of an answer that isn't listed come first equally often
  */
 public record RecordSet(
         RecordType type,
         int ttlSeconds,
-        List<RecordData> usual,
+        List<RecordData> defaultRecords,
         SortedMap<String, List<RecordData>> byRegion,
-        SortedMap<String, Map<RecordData, Integer>> shares) {
+        SortedMap<String, Map<RecordData, Integer>> weights) {
 
     /** Stands for no region. */
-    public static final String USUAL = "";
+    public static final String DEFAULT_REGION = "";
 
     /** Copies the collections; a record that is listed twice is kept once. */
     public RecordSet {
-        usual = distinct(usual);
+        defaultRecords = distinct(defaultRecords);
         TreeMap<String, List<RecordData>> copy = new TreeMap<>();
         for (Map.Entry<String, List<RecordData>> region : byRegion.entrySet()) {
             copy.put(region.getKey(), distinct(region.getValue()));
         }
         byRegion = Collections.unmodifiableSortedMap(copy);
-        TreeMap<String, Map<RecordData, Integer>> parts = new TreeMap<>();
-        shares.forEach((region, of) -> parts.put(region, Map.copyOf(of)));
-        shares = Collections.unmodifiableSortedMap(parts);
+        TreeMap<String, Map<RecordData, Integer>> weightsCopy = new TreeMap<>();
+        weights.forEach((region, regionWeights) -> weightsCopy.put(region, Map.copyOf(regionWeights)));
+        weights = Collections.unmodifiableSortedMap(weightsCopy);
     }
 
     /** Creates a set whose records come first equally often. */
     public RecordSet(
-            RecordType type, int ttlSeconds, List<RecordData> usual, SortedMap<String, List<RecordData>> byRegion) {
-        this(type, ttlSeconds, usual, byRegion, new TreeMap<>());
+            RecordType type,
+            int ttlSeconds,
+            List<RecordData> defaultRecords,
+            SortedMap<String, List<RecordData>> byRegion) {
+        this(type, ttlSeconds, defaultRecords, byRegion, new TreeMap<>());
     }
 
     /** Creates a set with the same answer for the clients of all regions. */
-    public RecordSet(RecordType type, int ttlSeconds, List<RecordData> usual) {
-        this(type, ttlSeconds, usual, new TreeMap<>());
+    public RecordSet(RecordType type, int ttlSeconds, List<RecordData> defaultRecords) {
+        this(type, ttlSeconds, defaultRecords, new TreeMap<>());
     }
 
-    /** The records that clients of a region get; {@link #USUAL} stands for all clients without an answer of their own. */
-    List<RecordData> of(String region) {
-        return byRegion.getOrDefault(region, usual);
+    /** The records that clients of a region get; {@link #DEFAULT_REGION} stands for all clients without an answer of their own. */
+    List<RecordData> forRegion(String region) {
+        return byRegion.getOrDefault(region, defaultRecords);
     }
 
     /** Removes duplicates: a set holds no record twice (RFC 2181 5). */

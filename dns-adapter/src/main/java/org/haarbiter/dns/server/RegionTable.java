@@ -26,31 +26,32 @@ final class RegionTable {
     private final long[] low;
     private final int[] region;
 
-    private record Open(BigInteger end, int region) {}
+    private record OpenRange(BigInteger end, int region) {}
 
     /** Builds the table from networks, each with the number of its region. */
-    RegionTable(Map<Network, Integer> networks) {
-        List<Network> sorted = new ArrayList<>(networks.keySet());
-        sorted.sort(
-                Comparator.<Network, BigInteger>comparing(RegionTable::first).thenComparingInt(Network::prefixBits));
-        TreeMap<BigInteger, Integer> begins = new TreeMap<>();
-        begins.put(BigInteger.ZERO, RegionNames.NONE);
-        Deque<Open> open = new ArrayDeque<>();
-        for (Network network : sorted) {
-            BigInteger first = first(network);
-            closeUntil(first, open, begins);
-            int own = networks.getOrDefault(network, RegionNames.NONE);
-            begins.put(first, own);
-            open.push(new Open(first.add(BigInteger.ONE.shiftLeft(128 - network.prefixBits())), own));
+    RegionTable(Map<Cidr, Integer> networks) {
+        List<Cidr> sorted = new ArrayList<>(networks.keySet());
+        sorted.sort(Comparator.<Cidr, BigInteger>comparing(RegionTable::firstAddress)
+                .thenComparingInt(Cidr::prefixBits));
+        TreeMap<BigInteger, Integer> regionByStart = new TreeMap<>();
+        regionByStart.put(BigInteger.ZERO, RegionNames.NONE);
+        Deque<OpenRange> openRanges = new ArrayDeque<>();
+        for (Cidr network : sorted) {
+            BigInteger firstAddress = firstAddress(network);
+            closeUntil(firstAddress, openRanges, regionByStart);
+            int regionNumber = networks.getOrDefault(network, RegionNames.NONE);
+            regionByStart.put(firstAddress, regionNumber);
+            openRanges.push(new OpenRange(
+                    firstAddress.add(BigInteger.ONE.shiftLeft(128 - network.prefixBits())), regionNumber));
         }
-        closeUntil(END, open, begins);
-        begins.remove(END);
+        closeUntil(END, openRanges, regionByStart);
+        regionByStart.remove(END);
         List<BigInteger> starts = new ArrayList<>();
         List<Integer> regions = new ArrayList<>();
-        begins.forEach((first, own) -> {
-            if (regions.isEmpty() || !regions.get(regions.size() - 1).equals(own)) {
-                starts.add(first);
-                regions.add(own);
+        regionByStart.forEach((firstAddress, regionNumber) -> {
+            if (regions.isEmpty() || !regions.get(regions.size() - 1).equals(regionNumber)) {
+                starts.add(firstAddress);
+                regions.add(regionNumber);
             }
         });
         high = starts.stream()
@@ -60,14 +61,17 @@ final class RegionTable {
         region = regions.stream().mapToInt(Integer::intValue).toArray();
     }
 
-    private static void closeUntil(BigInteger first, Deque<Open> open, Map<BigInteger, Integer> begins) {
-        while (!open.isEmpty() && open.peek().end().compareTo(first) <= 0) {
-            BigInteger end = open.pop().end();
-            begins.put(end, open.isEmpty() ? RegionNames.NONE : open.peek().region());
+    private static void closeUntil(
+            BigInteger firstAddress, Deque<OpenRange> openRanges, Map<BigInteger, Integer> regionByStart) {
+        while (!openRanges.isEmpty() && openRanges.peek().end().compareTo(firstAddress) <= 0) {
+            BigInteger end = openRanges.pop().end();
+            regionByStart.put(
+                    end,
+                    openRanges.isEmpty() ? RegionNames.NONE : openRanges.peek().region());
         }
     }
 
-    private static BigInteger first(Network network) {
+    private static BigInteger firstAddress(Cidr network) {
         return unsigned(network.high()).shiftLeft(64).or(unsigned(network.low()));
     }
 
@@ -76,8 +80,8 @@ final class RegionTable {
     }
 
     /** The number of the region; {@link RegionNames#NONE} where no network holds the address. */
-    int of(long addressHigh, long addressLow) {
-        return region[range(addressHigh, addressLow)];
+    int regionOf(long addressHigh, long addressLow) {
+        return region[rangeIndex(addressHigh, addressLow)];
     }
 
     /**
@@ -85,7 +89,7 @@ final class RegionTable {
      * within that prefix.
      */
     int scopeBits(long addressHigh, long addressLow) {
-        int range = range(addressHigh, addressLow);
+        int range = rangeIndex(addressHigh, addressLow);
         int bits = 0;
         // Only the neighbours count: the network that is sought holds neither the address before the range nor the one
         // after.
@@ -101,17 +105,19 @@ final class RegionTable {
     }
 
     private static int commonBits(long high, long low, long otherHigh, long otherLow) {
-        long differing = high ^ otherHigh;
-        return differing != 0 ? Long.numberOfLeadingZeros(differing) : 64 + Long.numberOfLeadingZeros(low ^ otherLow);
+        long differingBits = high ^ otherHigh;
+        return differingBits != 0
+                ? Long.numberOfLeadingZeros(differingBits)
+                : 64 + Long.numberOfLeadingZeros(low ^ otherLow);
     }
 
-    private int range(long addressHigh, long addressLow) {
+    private int rangeIndex(long addressHigh, long addressLow) {
         int from = 0;
         int to = region.length - 1;
         while (from < to) {
             int middle = (from + to + 1) >>> 1;
-            int compared = Long.compareUnsigned(high[middle], addressHigh);
-            if (compared < 0 || (compared == 0 && Long.compareUnsigned(low[middle], addressLow) <= 0)) {
+            int comparison = Long.compareUnsigned(high[middle], addressHigh);
+            if (comparison < 0 || (comparison == 0 && Long.compareUnsigned(low[middle], addressLow) <= 0)) {
                 from = middle;
             } else {
                 to = middle - 1;
@@ -121,7 +127,7 @@ final class RegionTable {
     }
 
     /** The number of ranges. The table no longer knows how many networks each region has. */
-    int ranges() {
+    int rangeCount() {
         return region.length;
     }
 
@@ -131,9 +137,9 @@ final class RegionTable {
      * @throws IllegalArgumentException with one line for each mistake, each with its line number
      */
     static RegionTable parse(List<String> lines, RegionNames regions) {
-        Map<Network, Integer> networks = new HashMap<>();
-        Map<Network, Integer> lineOf = new HashMap<>();
-        List<String> mistakes = new ArrayList<>();
+        Map<Cidr, Integer> networks = new HashMap<>();
+        Map<Cidr, Integer> lineOf = new HashMap<>();
+        List<String> errors = new ArrayList<>();
         for (int i = 0; i < lines.size(); i++) {
             String line = lines.get(i);
             int comment = line.indexOf('#');
@@ -141,29 +147,29 @@ final class RegionTable {
             if (text.isEmpty()) {
                 continue;
             }
-            String[] words = text.split("\\s+", -1);
-            String where = "line " + (i + 1) + ": ";
-            if (words.length != 2) {
-                mistakes.add(where + "'" + text + "' (must be NETWORK REGION, such as 10.1.0.0/16 north)");
+            String[] tokens = text.split("\\s+", -1);
+            String prefix = "line " + (i + 1) + ": ";
+            if (tokens.length != 2) {
+                errors.add(prefix + "'" + text + "' (must be NETWORK REGION, such as 10.1.0.0/16 north)");
                 continue;
             }
-            if (!regions.contains(words[1])) {
-                mistakes.add(where + "region '" + words[1] + "' (must be one of " + regions + ")");
+            if (!regions.contains(tokens[1])) {
+                errors.add(prefix + "region '" + tokens[1] + "' (must be one of " + regions + ")");
                 continue;
             }
             try {
-                Network network = Network.parse(words[0]);
-                Integer earlier = lineOf.putIfAbsent(network, i + 1);
-                if (earlier != null) {
-                    mistakes.add(where + words[0] + " (stands in line " + earlier + " too; must stand once)");
+                Cidr network = Cidr.parse(tokens[0]);
+                Integer earlierLine = lineOf.putIfAbsent(network, i + 1);
+                if (earlierLine != null) {
+                    errors.add(prefix + tokens[0] + " (stands in line " + earlierLine + " too; must stand once)");
                 }
-                networks.put(network, regions.number(words[1]));
+                networks.put(network, regions.number(tokens[1]));
             } catch (IllegalArgumentException e) {
-                mistakes.add(where + e.getMessage());
+                errors.add(prefix + e.getMessage());
             }
         }
-        if (!mistakes.isEmpty()) {
-            throw new IllegalArgumentException(String.join("\n", mistakes));
+        if (!errors.isEmpty()) {
+            throw new IllegalArgumentException(String.join("\n", errors));
         }
         return new RegionTable(networks);
     }

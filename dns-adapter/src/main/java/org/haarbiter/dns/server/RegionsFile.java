@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The file that says which networks are in which region; read again when it has changed. {@link #check} is for one thread. */
+/** The file that says which networks are in which region; read again when it has changed. {@link #reloadIfChanged} is for one thread. */
 final class RegionsFile {
 
     /** The size limit of the file. A list of all networks of the Internet has about 20 MB; a file beyond the limit isn't such a list. */
@@ -24,8 +24,8 @@ final class RegionsFile {
 
     private final Path file;
     private final RegionNames regions;
-    private @Nullable Version seen;
-    private volatile String trouble = "";
+    private @Nullable Version lastVersion;
+    private volatile String failure = "";
 
     /**
      * Creates a reader of the file.
@@ -46,38 +46,38 @@ final class RegionsFile {
     RegionTable read() throws IOException {
         Version version = version();
         RegionTable table = parse(version);
-        seen = version;
+        lastVersion = version;
         return table;
     }
 
     /**
      * Reads the file again if it has changed. The file's mistakes are logged once for each change.
      *
-     * @param changed gets the new table if the file is good; the trouble is then cleared
+     * @param onChange gets the new table if the file is good; the trouble is then cleared
      */
-    void check(Consumer<RegionTable> changed) {
+    void reloadIfChanged(Consumer<RegionTable> onChange) {
         try {
             Version version = version();
-            if (version.equals(seen)) {
+            if (version.equals(lastVersion)) {
                 return;
             }
-            seen = version;
+            lastVersion = version;
             RegionTable table = parse(version);
-            changed.accept(table);
-            trouble = "";
-            LOG.info("regions file {}: read again, {} ranges of addresses", file, table.ranges());
+            onChange.accept(table);
+            failure = "";
+            LOG.info("regions file {}: read again, {} ranges of addresses", file, table.rangeCount());
         } catch (IOException e) {
-            String sentence = String.valueOf(e.getMessage());
-            if (!sentence.equals(trouble)) {
-                LOG.warn("{}\nThe regions that were read before are kept", sentence);
+            String message = String.valueOf(e.getMessage());
+            if (!message.equals(failure)) {
+                LOG.warn("{}\nThe regions that were read before are kept", message);
             }
-            trouble = sentence;
+            failure = message;
         }
     }
 
     /** The file's current problem; empty if there is none. Any thread. */
-    String trouble() {
-        return trouble;
+    String failure() {
+        return failure;
     }
 
     private Version version() throws IOException {

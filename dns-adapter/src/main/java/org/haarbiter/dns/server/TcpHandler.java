@@ -11,7 +11,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.time.Ticker;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,23 +26,23 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     /** Above this many bytes of answers that the kernel doesn't take, a connection isn't read from. */
     static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(1_024, 2_048);
 
-    private static final long MOST_UNREAD_BYTES = 8 << 20;
+    private static final long MAX_UNREAD_BYTES = 8 << 20;
 
     /** The memory that Netty keeps for each waiting answer. */
     private static final int ANSWER_OVERHEAD_BYTES = 256;
 
-    private static final long SEND_LIMIT_SECONDS = 10;
+    private static final long SEND_TIMEOUT_SECONDS = 10;
 
-    private final Serving serving;
+    private final ServerContext server;
     private final Ticker ticker;
-    private final Responder responder;
+    private final QueryResponder responder;
     private final InetSocketAddress client;
     private final byte[] query = new byte[MAX_QUERY_BYTES];
     private final byte[] response;
-    private long lastNanos;
-    private int underWay;
+    private long lastActivityNanos;
+    private int inProgress;
     private long unreadBytes;
-    private @Nullable ScheduledFuture<?> idle;
+    private @Nullable ScheduledFuture<?> idleTimer;
 
     /**
      * Creates the handler of one connection.
@@ -50,9 +50,10 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
      * @param responder the responder of the connection's thread
      * @param response the response buffer of the connection's thread
      */
-    TcpHandler(Serving serving, Ticker ticker, Responder responder, byte[] response, InetSocketAddress client) {
+    TcpHandler(
+            ServerContext server, Ticker ticker, QueryResponder responder, byte[] response, InetSocketAddress client) {
         super(ByteBuf.class);
-        this.serving = serving;
+        this.server = server;
         this.ticker = ticker;
         this.responder = responder;
         this.response = response;
@@ -61,8 +62,8 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
     @Override
     public void channelActive(ChannelHandlerContext context) {
-        lastNanos = ticker.nanos();
-        closeWhenIdle(context, serving.settings().tcp().idleMillis());
+        lastActivityNanos = ticker.nanos();
+        closeWhenIdle(context, server.settings().tcp().idleTimeoutMillis());
         context.fireChannelActive();
     }
 
@@ -70,19 +71,19 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
      * Closes the connection once it is idle. The time counts from the last whole query: a client that sends a byte now and then is
      * idle, too.
      */
-    private void closeWhenIdle(ChannelHandlerContext context, long inMillis) {
-        idle = context.executor()
+    private void closeWhenIdle(ChannelHandlerContext context, long delayMillis) {
+        idleTimer = context.executor()
                 .schedule(
                         () -> {
-                            long leftMillis = serving.settings().tcp().idleMillis()
-                                    - TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - lastNanos);
-                            if (leftMillis > 0 || underWay > 0) {
-                                closeWhenIdle(context, Math.max(1, leftMillis));
+                            long remainingMillis = server.settings().tcp().idleTimeoutMillis()
+                                    - TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - lastActivityNanos);
+                            if (remainingMillis > 0 || inProgress > 0) {
+                                closeWhenIdle(context, Math.max(1, remainingMillis));
                             } else {
                                 context.close();
                             }
                         },
-                        inMillis,
+                        delayMillis,
                         TimeUnit.MILLISECONDS);
     }
 
@@ -91,21 +92,21 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         if (!context.channel().isActive()) {
             return; // what came in with the query for which it was closed
         }
-        lastNanos = ticker.nanos();
-        serving.metrics().tcpQueries.increment();
-        serving.refresh(responder);
+        lastActivityNanos = ticker.nanos();
+        server.metrics().tcpQueries.increment();
+        server.refresh(responder);
         int bytes = message.readableBytes();
         message.readBytes(query, 0, bytes);
         byte[] address = client.getAddress().getAddress();
-        int length = responder.respond(query, bytes, Network.high(address), Network.low(address), true, response);
+        int length = responder.respond(query, bytes, Cidr.high(address), Cidr.low(address), true, response);
         if (length > 0) {
             context.write(frame(context, response, length));
             countUnread(context, length);
-        } else if (length == Responder.NOTHING) {
+        } else if (length == QueryResponder.NO_RESPONSE) {
             context.close(); // whoever sends such things by TCP isn't a client
         } else {
-            underWay++;
-            serving.longWay().take(Arrays.copyOf(query, bytes), client, new Connection(context));
+            inProgress++;
+            server.transferHandler().submit(Arrays.copyOf(query, bytes), client, new Connection(context));
         }
     }
 
@@ -121,16 +122,17 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
             return;
         }
         unreadBytes += bytes + ANSWER_OVERHEAD_BYTES;
-        if (serving.unreadBytes().addAndGet(bytes + ANSWER_OVERHEAD_BYTES) > MOST_UNREAD_BYTES) {
-            serving.metrics().sendFailures.increment();
-            serving.warnings().warn(Warnings.Kind.SEND_FAILURE, () -> client + " asks on and reads no answers; closed");
+        if (server.unreadBytes().addAndGet(bytes + ANSWER_OVERHEAD_BYTES) > MAX_UNREAD_BYTES) {
+            server.metrics().sendFailures.increment();
+            server.warnings()
+                    .warn(DnsLogThrottle.Kind.SEND_FAILURE, () -> client + " asks on and reads no answers; closed");
             context.close();
-            forgetUnread();
+            releaseUnread();
         }
     }
 
-    private void forgetUnread() {
-        serving.unreadBytes().addAndGet(-unreadBytes);
+    private void releaseUnread() {
+        server.unreadBytes().addAndGet(-unreadBytes);
         unreadBytes = 0;
     }
 
@@ -142,7 +144,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     }
 
     /** The connection as the long way uses it to send answers. */
-    private final class Connection implements LongWay.Client {
+    private final class Connection implements TransferHandler.Client {
         private final ChannelHandlerContext context;
 
         Connection(ChannelHandlerContext context) {
@@ -167,22 +169,23 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
         @Override
         public void sendPart(byte[] message, int length) throws IOException {
-            ChannelFuture sent = context.writeAndFlush(frame(context, message, length));
+            ChannelFuture future = context.writeAndFlush(frame(context, message, length));
             // A whole zone isn't piled up for a client that doesn't read: each message waits for room.
-            if (!context.channel().isWritable() && !sent.awaitUninterruptibly(SEND_LIMIT_SECONDS, TimeUnit.SECONDS)) {
+            if (!context.channel().isWritable()
+                    && !future.awaitUninterruptibly(SEND_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 context.close();
-                throw new IOException(client + " read nothing for " + SEND_LIMIT_SECONDS + " s; closed");
+                throw new IOException(client + " read nothing for " + SEND_TIMEOUT_SECONDS + " s; closed");
             }
-            if (sent.isDone() && !sent.isSuccess()) {
-                throw new IOException("can't send to " + client + ": " + sent.cause(), sent.cause());
+            if (future.isDone() && !future.isSuccess()) {
+                throw new IOException("can't send to " + client + ": " + future.cause(), future.cause());
             }
         }
 
         @Override
         public void done() {
             context.executor().execute(() -> {
-                underWay--;
-                lastNanos = ticker.nanos();
+                inProgress--;
+                lastActivityNanos = ticker.nanos();
             });
         }
     }
@@ -196,7 +199,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     @Override
     public void channelWritabilityChanged(ChannelHandlerContext context) {
         if (context.channel().isWritable()) {
-            forgetUnread();
+            releaseUnread();
         }
         context.channel().config().setAutoRead(context.channel().isWritable());
         context.fireChannelWritabilityChanged();
@@ -204,8 +207,8 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
     @Override
     public void channelInactive(ChannelHandlerContext context) {
-        forgetUnread();
-        ScheduledFuture<?> timer = idle;
+        releaseUnread();
+        ScheduledFuture<?> timer = idleTimer;
         if (timer != null) {
             timer.cancel(false);
         }
@@ -215,14 +218,14 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
         if (error instanceof TooLongFrameException) {
-            serving.metrics().malformed.increment();
-            serving.warnings()
+            server.metrics().malformed.increment();
+            server.warnings()
                     .warn(
-                            Warnings.Kind.MALFORMED,
+                            DnsLogThrottle.Kind.MALFORMED,
                             () -> "TCP query from " + client + " with more than " + MAX_QUERY_BYTES + " bytes; closed");
         } else if (!(error instanceof IOException)) {
-            serving.metrics().defects.increment();
-            serving.warnings().defect("TCP connection of " + client, error);
+            server.metrics().internalErrors.increment();
+            server.warnings().internalError("TCP connection of " + client, error);
         }
         context.close();
     }

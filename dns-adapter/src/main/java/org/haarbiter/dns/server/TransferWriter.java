@@ -13,19 +13,19 @@ import org.xbill.DNS.TSIGRecord;
 final class TransferWriter {
 
     /** The usual size of a message. Longer messages compress no better, and the receiver holds each as a whole. */
-    private static final int USUAL_BYTES = 16 * 1024;
+    private static final int TARGET_BYTES = 16 * 1024;
 
     private final byte[] query;
     private final int questionEnd;
     private final byte[] origin;
     private final @Nullable TSIG key;
-    private @Nullable TSIGRecord last;
-    private final LongWay.Client client;
-    private final byte[] buffer = new byte[Responder.MAX_BYTES];
-    private int at;
-    private int records;
+    private @Nullable TSIGRecord lastSignature;
+    private final TransferHandler.Client client;
+    private final byte[] buffer = new byte[QueryResponder.MAX_BYTES];
+    private int position;
+    private int recordCount;
     private boolean first = true;
-    private long sent;
+    private long sentBytes;
 
     /**
      * Creates the writer for one transfer.
@@ -36,61 +36,66 @@ final class TransferWriter {
      * @param signature the query's signature
      */
     TransferWriter(
-            byte[] query, byte[] origin, @Nullable TSIG key, @Nullable TSIGRecord signature, LongWay.Client client) {
+            byte[] query,
+            byte[] origin,
+            @Nullable TSIG key,
+            @Nullable TSIGRecord signature,
+            TransferHandler.Client client) {
         this.query = query;
-        this.questionEnd = Wire.HEADER_BYTES + origin.length + 4;
+        this.questionEnd = WireFormat.HEADER_BYTES + origin.length + 4;
         this.origin = origin;
         this.key = key;
-        this.last = signature;
+        this.lastSignature = signature;
         this.client = client;
-        begin();
+        startMessage();
     }
 
-    private void begin() {
+    private void startMessage() {
         System.arraycopy(query, 0, buffer, 0, questionEnd);
         buffer[2] = (byte) (0x84 | (query[2] & 0x01)); // a response, authoritative
         buffer[3] = 0;
-        Wire.putShort(buffer, 4, 1);
-        Arrays.fill(buffer, 6, Wire.HEADER_BYTES, (byte) 0);
-        at = questionEnd;
-        records = 0;
+        WireFormat.putShort(buffer, 4, 1);
+        Arrays.fill(buffer, 6, WireFormat.HEADER_BYTES, (byte) 0);
+        position = questionEnd;
+        recordCount = 0;
     }
 
     /** Writes one record. The owner is in the zone, absolute and in lower case. */
-    void record(byte[] owner, int type, int ttlSeconds, byte[] data) throws IOException {
-        int labels = owner.length - origin.length;
-        int bytes = labels + Answer.DATA_OFFSET + data.length;
-        if (records > 0 && at + bytes > USUAL_BYTES) {
+    void writeRecord(byte[] owner, int type, int ttlSeconds, byte[] data) throws IOException {
+        int prefixBytes = owner.length - origin.length;
+        int bytes = prefixBytes + EncodedAnswer.DATA_OFFSET + data.length;
+        if (recordCount > 0 && position + bytes > TARGET_BYTES) {
             flush();
         }
-        System.arraycopy(owner, 0, buffer, at, labels);
-        at = Wire.putShort(buffer, at + labels, Answer.QUESTION_POINTER);
-        at = Wire.putShort(buffer, at, type);
-        at = Wire.putShort(buffer, at, Wire.CLASS_IN);
-        at = Wire.putInt(buffer, at, ttlSeconds);
-        at = Wire.putShort(buffer, at, data.length);
-        System.arraycopy(data, 0, buffer, at, data.length);
-        at += data.length;
-        records++;
+        System.arraycopy(owner, 0, buffer, position, prefixBytes);
+        position = WireFormat.putShort(buffer, position + prefixBytes, EncodedAnswer.QUESTION_POINTER);
+        position = WireFormat.putShort(buffer, position, type);
+        position = WireFormat.putShort(buffer, position, WireFormat.CLASS_IN);
+        position = WireFormat.putInt(buffer, position, ttlSeconds);
+        position = WireFormat.putShort(buffer, position, data.length);
+        System.arraycopy(data, 0, buffer, position, data.length);
+        position += data.length;
+        recordCount++;
     }
 
     /** Sends the records that haven't been sent yet. */
     void flush() throws IOException {
-        Wire.putShort(buffer, 6, records);
+        WireFormat.putShort(buffer, 6, recordCount);
         if (key != null) {
-            Message id = new Message(Wire.getShort(query, 0));
-            TSIGRecord signature = key.generate(id, Arrays.copyOf(buffer, at), Rcode.NOERROR, last, first);
-            last = signature;
-            at = LongWay.append(buffer, at, signature.toWire(Section.ADDITIONAL));
+            Message id = new Message(WireFormat.getShort(query, 0));
+            TSIGRecord signature =
+                    key.generate(id, Arrays.copyOf(buffer, position), Rcode.NOERROR, lastSignature, first);
+            lastSignature = signature;
+            position = TransferHandler.append(buffer, position, signature.toWire(Section.ADDITIONAL));
         }
-        client.sendPart(buffer, at);
-        sent += at;
+        client.sendPart(buffer, position);
+        sentBytes += position;
         first = false;
-        begin();
+        startMessage();
     }
 
     /** How many bytes were sent. */
     long sentBytes() {
-        return sent;
+        return sentBytes;
     }
 }

@@ -14,15 +14,15 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
     /** The size limit of a query. No real query is as long; a longer packet is cut off, and is then malformed. */
     static final int MAX_QUERY_BYTES = 1_500;
 
-    private final Serving serving;
-    private final Responder responder;
+    private final ServerContext server;
+    private final QueryResponder responder;
     private final byte[] query = new byte[MAX_QUERY_BYTES];
-    private final byte[] response = new byte[Responder.MAX_BYTES];
+    private final byte[] response = new byte[QueryResponder.MAX_BYTES];
     private boolean inBatch;
 
-    UdpHandler(Serving serving) {
-        this.serving = serving;
-        this.responder = serving.responder();
+    UdpHandler(ServerContext server) {
+        this.server = server;
+        this.responder = server.newResponder();
     }
 
     @Override
@@ -31,28 +31,28 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
         try {
             if (!inBatch) {
                 inBatch = true;
-                serving.refresh(responder);
+                server.refresh(responder);
             }
-            answer(context, packet.content(), packet.sender());
+            respond(context, packet.content(), packet.sender());
         } finally {
             packet.release();
         }
     }
 
-    private void answer(ChannelHandlerContext context, ByteBuf content, InetSocketAddress client) {
-        serving.metrics().udpQueries.increment();
+    private void respond(ChannelHandlerContext context, ByteBuf content, InetSocketAddress client) {
+        server.metrics().udpQueries.increment();
         int bytes = Math.min(content.readableBytes(), MAX_QUERY_BYTES);
         content.getBytes(content.readerIndex(), query, 0, bytes);
         byte[] address = client.getAddress().getAddress();
         if (client.getPort() == 0) {
-            serving.metrics().unanswerable.increment(); // only a forger sends from there, and nothing can be sent there
+            server.metrics().unanswerable.increment(); // only a forger sends from there, and nothing can be sent there
             return;
         }
-        int length = responder.respond(query, bytes, Network.high(address), Network.low(address), false, response);
+        int length = responder.respond(query, bytes, Cidr.high(address), Cidr.low(address), false, response);
         if (length > 0) {
             send(context, client, response, length);
-        } else if (length == Responder.LONG_WAY) {
-            serving.longWay().take(Arrays.copyOf(query, bytes), client, new LongWay.Client() {
+        } else if (length == QueryResponder.SLOW_PATH) {
+            server.transferHandler().submit(Arrays.copyOf(query, bytes), client, new TransferHandler.Client() {
                 @Override
                 public boolean tcp() {
                     return false;
@@ -78,7 +78,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
     private void send(ChannelHandlerContext context, InetSocketAddress client, byte[] bytes, int length) {
         if (!context.channel().isWritable()) {
             // The kernel's buffer is full and so is ours: the client asks again.
-            serving.metrics().overloadDropped.increment();
+            server.metrics().overloadDropped.increment();
             return;
         }
         ByteBuf buffer = context.alloc().directBuffer(length, length).writeBytes(bytes, 0, length);
@@ -95,14 +95,14 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
     public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
         // The socket stays open: one client that can't be reached is no reason to be silent for the others.
         if (error instanceof IOException) {
-            serving.metrics().sendFailures.increment();
-            serving.warnings()
+            server.metrics().sendFailures.increment();
+            server.warnings()
                     .warn(
-                            Warnings.Kind.SEND_FAILURE,
+                            DnsLogThrottle.Kind.SEND_FAILURE,
                             () -> "UDP at " + context.channel().localAddress() + ": " + error);
         } else {
-            serving.metrics().defects.increment();
-            serving.warnings().defect("UDP at " + context.channel().localAddress(), error);
+            server.metrics().internalErrors.increment();
+            server.warnings().internalError("UDP at " + context.channel().localAddress(), error);
         }
     }
 }

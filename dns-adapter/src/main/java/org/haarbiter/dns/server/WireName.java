@@ -15,48 +15,48 @@ final class WireName {
 
     private static final Pattern LABEL = Pattern.compile("[A-Za-z0-9_-]{1,63}");
 
-    private static final byte[] SMALL = new byte[256];
+    private static final byte[] LOWER_CASE = new byte[256];
 
     static {
         for (int i = 0; i < 256; i++) {
-            SMALL[i] = (byte) (i >= 'A' && i <= 'Z' ? i + 32 : i);
+            LOWER_CASE[i] = (byte) (i >= 'A' && i <= 'Z' ? i + 32 : i);
         }
     }
 
     private WireName() {}
 
     /** The byte as DNS compares it: A to Z become lower case. */
-    static byte small(byte letter) {
-        return SMALL[letter & 0xff];
+    static byte toLower(byte letter) {
+        return LOWER_CASE[letter & 0xff];
     }
 
     /** Extends a label's hash by one lower-case byte. The hash before the first byte is the label's length. */
-    static int next(int hash, byte small) {
-        return hash * 31 + small;
+    static int hashByte(int hash, byte lower) {
+        return hash * 31 + lower;
     }
 
     /** The hash of a name, from the hashes of its first label and of the rest. */
-    static int join(int label, int following) {
-        return following * 0x0100_0193 + label;
+    static int combineHashes(int labelHash, int suffixHash) {
+        return suffixHash * 0x0100_0193 + labelHash;
     }
 
     /** The hash of the wildcard right below a name. */
     static int wildcardHash(int hash) {
-        return join(next(1, (byte) '*'), hash);
+        return combineHashes(hashByte(1, (byte) '*'), hash);
     }
 
-    /** The bytes of an absolute name, with a final dot, in small letters. It must have no {@link #problem}. */
+    /** The bytes of an absolute name, with a final dot, in small letters. It must have no {@link #validate}. */
     static byte[] of(String absolute) {
         if (absolute.equals(".")) {
             return new byte[1];
         }
         byte[] text = absolute.toLowerCase(Locale.ROOT).getBytes(StandardCharsets.US_ASCII);
         byte[] wire = new byte[text.length + 1];
-        int lengthAt = 0;
+        int lengthOffset = 0;
         for (int i = 0; i < text.length; i++) {
             if (text[i] == '.') {
-                wire[lengthAt] = (byte) (i - lengthAt);
-                lengthAt = i + 1;
+                wire[lengthOffset] = (byte) (i - lengthOffset);
+                lengthOffset = i + 1;
             } else {
                 wire[i + 1] = text[i];
             }
@@ -69,16 +69,16 @@ final class WireName {
         return hash(wire, 0);
     }
 
-    private static int hash(byte[] wire, int at) {
-        if (wire[at] == 0) {
+    private static int hash(byte[] wire, int offset) {
+        if (wire[offset] == 0) {
             return ROOT_HASH;
         }
-        int end = at + 1 + wire[at];
-        int label = wire[at];
-        for (int i = at + 1; i < end; i++) {
-            label = next(label, wire[i]);
+        int end = offset + 1 + wire[offset];
+        int label = wire[offset];
+        for (int i = offset + 1; i < end; i++) {
+            label = hashByte(label, wire[i]);
         }
-        return join(label, hash(wire, end));
+        return combineHashes(label, hash(wire, end));
     }
 
     /** The absolute form of a name in a zone; {@code @} is the zone itself. */
@@ -93,14 +93,14 @@ final class WireName {
     }
 
     /** The reason why an absolute name, with a final dot, is invalid, as a sentence; null if it is valid. */
-    static @Nullable String problem(String absolute, boolean wildcard) {
+    static @Nullable String validate(String absolute, boolean allowWildcard) {
         if (absolute.equals(".")) {
             return null;
         }
         String[] labels = absolute.substring(0, absolute.length() - 1).split("\\.", -1);
         for (int i = 0; i < labels.length; i++) {
-            boolean star = wildcard && i == 0 && labels[i].equals("*");
-            if (!star && !LABEL.matcher(labels[i]).matches()) {
+            boolean isWildcard = allowWildcard && i == 0 && labels[i].equals("*");
+            if (!isWildcard && !LABEL.matcher(labels[i]).matches()) {
                 return "'" + absolute + "' (must be labels of 1 to 63 letters, digits, '-' or '_', with dots between)";
             }
         }
@@ -112,7 +112,7 @@ final class WireName {
     }
 
     /** The reason why a record's target is invalid; null if it is valid. Its length together with the zone's name isn't checked. */
-    static @Nullable String targetProblem(String target) {
-        return problem(target.endsWith(".") ? target : target + ".", false);
+    static @Nullable String validateTarget(String target) {
+        return validate(target.endsWith(".") ? target : target + ".", false);
     }
 }

@@ -25,7 +25,7 @@ public final class ZoneContents {
     public static final long MAX_SERIAL = 0xffff_ffffL;
 
     /** The largest share of a record: how often it comes first, relative to the others. */
-    public static final int MAX_SHARE = 1_000_000;
+    public static final int MAX_WEIGHT = 1_000_000;
 
     private static final int MAX_RECORDS = 1_000;
     private static final int MAX_SET_BYTES = 48 * 1024;
@@ -40,9 +40,9 @@ public final class ZoneContents {
     /** The identity by which derived contents know these contents, so that they don't keep their predecessors alive. */
     private final Object identity = new Object();
 
-    private final @Nullable Object madeFrom;
+    private final @Nullable Object parentIdentity;
     /** The names that were put or removed since the previous contents. */
-    private final Set<String> touched;
+    private final Set<String> modifiedNames;
 
     private ZoneContents(
             String origin,
@@ -50,10 +50,10 @@ public final class ZoneContents {
             StartOfAuthority authority,
             List<String> nameServers,
             PMap<String, List<RecordSet>> names,
-            @Nullable Object madeFrom,
-            Set<String> touched) {
-        this.madeFrom = madeFrom;
-        this.touched = touched;
+            @Nullable Object parentIdentity,
+            Set<String> modifiedNames) {
+        this.parentIdentity = parentIdentity;
+        this.modifiedNames = modifiedNames;
         this.origin = origin;
         this.serial = serial;
         this.authority = authority;
@@ -74,8 +74,8 @@ public final class ZoneContents {
 
     /** The zone's name in the form that this package uses: lower case, with a final dot. */
     static String origin(String name) {
-        String small = name.toLowerCase(Locale.ROOT);
-        return small.endsWith(".") ? small : small + ".";
+        String lower = name.toLowerCase(Locale.ROOT);
+        return lower.endsWith(".") ? lower : lower + ".";
     }
 
     /** A builder that starts with the same names, under another serial number. */
@@ -109,7 +109,7 @@ public final class ZoneContents {
     }
 
     /** True where the SOA record, but for its serial number, and the NS records are the same. */
-    boolean sameApex(ZoneContents other) {
+    boolean hasSameApex(ZoneContents other) {
         return origin.equals(other.origin)
                 && authority.equals(other.authority)
                 && nameServers.equals(other.nameServers);
@@ -118,8 +118,8 @@ public final class ZoneContents {
     /** The names whose record sets differ from those in the other contents, in lower case. */
     Set<String> changedFrom(ZoneContents other) {
         Set<String> changed = new TreeSet<>();
-        if (madeFrom == other.identity) {
-            changed.addAll(touched);
+        if (parentIdentity == other.identity) {
+            changed.addAll(modifiedNames);
         } else {
             changed.addAll(names.keySet());
             changed.addAll(other.names.keySet());
@@ -134,8 +134,8 @@ public final class ZoneContents {
     }
 
     /** RFC 1982: true where the serial number is after the other one, on a circle of 2^32. */
-    static boolean newer(long serial, long than) {
-        int distance = (int) (serial - than);
+    static boolean isNewer(long serial, long other) {
+        int distance = (int) (serial - other);
         return distance > 0;
     }
 
@@ -146,9 +146,9 @@ public final class ZoneContents {
         private final StartOfAuthority authority;
         private final List<String> nameServers;
         private PMap<String, List<RecordSet>> names;
-        private final @Nullable Object madeFrom;
-        private final Set<String> touched = new TreeSet<>();
-        private final List<String> mistakes = new ArrayList<>();
+        private final @Nullable Object parentIdentity;
+        private final Set<String> modifiedNames = new TreeSet<>();
+        private final List<String> errors = new ArrayList<>();
         private boolean built;
 
         private Builder(
@@ -157,17 +157,17 @@ public final class ZoneContents {
                 StartOfAuthority authority,
                 List<String> nameServers,
                 PMap<String, List<RecordSet>> names,
-                @Nullable Object madeFrom) {
+                @Nullable Object parentIdentity) {
             this.origin = origin;
             this.serial = serial;
             this.authority = authority;
             this.nameServers = nameServers;
             this.names = names;
-            this.madeFrom = madeFrom;
+            this.parentIdentity = parentIdentity;
             if (serial < 0 || serial > MAX_SERIAL) {
-                mistakes.add("serial: " + serial + " (must be 0 to " + MAX_SERIAL + ")");
+                errors.add("serial: " + serial + " (must be 0 to " + MAX_SERIAL + ")");
             }
-            if (madeFrom == null) {
+            if (parentIdentity == null) {
                 checkApex();
             }
         }
@@ -180,11 +180,11 @@ public final class ZoneContents {
          */
         public Builder put(String name, List<RecordSet> sets) {
             String key = name.toLowerCase(Locale.ROOT);
-            int before = mistakes.size();
+            int before = errors.size();
             check(key, sets);
-            if (mistakes.size() == before) {
+            if (errors.size() == before) {
                 names = names.plus(key, List.copyOf(sets));
-                touched.add(key);
+                modifiedNames.add(key);
             }
             return this;
         }
@@ -198,7 +198,7 @@ public final class ZoneContents {
         public Builder remove(String name) {
             String key = name.toLowerCase(Locale.ROOT);
             names = names.minus(key);
-            touched.add(key);
+            modifiedNames.add(key);
             return this;
         }
 
@@ -212,93 +212,93 @@ public final class ZoneContents {
                 throw new IllegalStateException("zone " + origin + ": contents were built (a builder builds once)");
             }
             built = true;
-            if (!mistakes.isEmpty()) {
-                throw new IllegalArgumentException(String.join("\n", mistakes));
+            if (!errors.isEmpty()) {
+                throw new IllegalArgumentException(String.join("\n", errors));
             }
-            return new ZoneContents(origin, serial, authority, nameServers, names, madeFrom, touched);
+            return new ZoneContents(origin, serial, authority, nameServers, names, parentIdentity, modifiedNames);
         }
 
         private void checkApex() {
-            problem("origin", origin.equals(".") ? "'.' (must be a domain name)" : WireName.problem(origin, false));
+            addError("origin", origin.equals(".") ? "'.' (must be a domain name)" : WireName.validate(origin, false));
             checkName("soa primary", authority.primary());
             checkName("soa mailbox", authority.mailbox());
-            range("soa refresh-seconds", authority.refreshSeconds(), 1, Integer.MAX_VALUE);
-            range("soa retry-seconds", authority.retrySeconds(), 1, Integer.MAX_VALUE);
-            range("soa expire-seconds", authority.expireSeconds(), 1, Integer.MAX_VALUE);
-            range("soa minimum-seconds", authority.minimumSeconds(), 0, MAX_TTL_SECONDS);
-            range("soa ttl-seconds", authority.ttlSeconds(), 0, MAX_TTL_SECONDS);
+            checkRange("soa refresh-seconds", authority.refreshSeconds(), 1, Integer.MAX_VALUE);
+            checkRange("soa retry-seconds", authority.retrySeconds(), 1, Integer.MAX_VALUE);
+            checkRange("soa expire-seconds", authority.expireSeconds(), 1, Integer.MAX_VALUE);
+            checkRange("soa minimum-seconds", authority.minimumSeconds(), 0, MAX_TTL_SECONDS);
+            checkRange("soa ttl-seconds", authority.ttlSeconds(), 0, MAX_TTL_SECONDS);
             if (nameServers.isEmpty()) {
-                mistakes.add("name-servers: none (must name every server of the zone)");
+                errors.add("name-servers: none (must name every server of the zone)");
             }
             nameServers.forEach(server -> checkName("name-servers", server));
         }
 
-        private void checkName(String what, String name) {
-            problem(what, WireName.problem(WireName.absolute(name, origin), false));
+        private void checkName(String subject, String name) {
+            addError(subject, WireName.validate(WireName.absolute(name, origin), false));
         }
 
         private void check(String name, List<RecordSet> sets) {
             if (name.endsWith(".")) {
-                mistakes.add(name + ": (must be relative to " + origin + ", without a final dot)");
+                errors.add(name + ": (must be relative to " + origin + ", without a final dot)");
                 return;
             }
-            problem(name, WireName.problem(WireName.absolute(name, origin), true));
+            addError(name, WireName.validate(WireName.absolute(name, origin), true));
             if (name.equals(STATE_NAME)) {
-                mistakes.add(name + ": (is made by the server itself; must be another name)");
+                errors.add(name + ": (is made by the server itself; must be another name)");
             }
             if (sets.isEmpty()) {
-                mistakes.add(name + ": no records (must have one or more, or not stand in the zone)");
+                errors.add(name + ": no records (must have one or more, or not stand in the zone)");
             }
             EnumSet<RecordType> types = EnumSet.noneOf(RecordType.class);
             for (RecordSet set : sets) {
                 if (!types.add(set.type())) {
-                    mistakes.add(name + ": two sets of " + set.type() + " (must be one)");
+                    errors.add(name + ": two sets of " + set.type() + " (must be one)");
                 }
                 checkSet(name, set);
             }
             if (types.contains(RecordType.CNAME) && (types.size() > 1 || name.equals("@"))) {
-                mistakes.add(name + ": CNAME beside other records (must stand alone, and not at the zone itself)");
+                errors.add(name + ": CNAME beside other records (must stand alone, and not at the zone itself)");
             }
         }
 
         private void checkSet(String name, RecordSet set) {
-            String what = name + " " + set.type();
-            range(what + " ttl-seconds", set.ttlSeconds(), 0, MAX_TTL_SECONDS);
-            checkData(what, set, set.usual());
-            set.shares().forEach((region, shares) -> checkShares(what, set.of(region), shares));
+            String subject = name + " " + set.type();
+            checkRange(subject + " ttl-seconds", set.ttlSeconds(), 0, MAX_TTL_SECONDS);
+            checkData(subject, set, set.defaultRecords());
+            set.weights().forEach((region, weights) -> checkWeights(subject, set.forRegion(region), weights));
             for (Map.Entry<String, List<RecordData>> region : set.byRegion().entrySet()) {
-                checkData(what + " for region " + region.getKey(), set, region.getValue());
+                checkData(subject + " for region " + region.getKey(), set, region.getValue());
             }
         }
 
-        private void checkData(String what, RecordSet set, List<RecordData> all) {
-            if (all.isEmpty() || all.size() > MAX_RECORDS) {
-                mistakes.add(what + ": " + all.size() + " records (must be 1 to " + MAX_RECORDS + ")");
+        private void checkData(String subject, RecordSet set, List<RecordData> records) {
+            if (records.isEmpty() || records.size() > MAX_RECORDS) {
+                errors.add(subject + ": " + records.size() + " records (must be 1 to " + MAX_RECORDS + ")");
             }
-            if (set.type() == RecordType.CNAME && all.size() > 1) {
-                mistakes.add(what + ": " + all.size() + " records (must be 1)");
+            if (set.type() == RecordType.CNAME && records.size() > 1) {
+                errors.add(subject + ": " + records.size() + " records (must be 1)");
             }
-            int before = mistakes.size();
-            for (RecordData data : all) {
+            int before = errors.size();
+            for (RecordData data : records) {
                 if (data.type() != set.type()) {
-                    mistakes.add(what + ": " + data + " (must be data of type " + set.type() + ")");
+                    errors.add(subject + ": " + data + " (must be data of type " + set.type() + ")");
                 } else {
-                    problem(what, data.problem());
+                    addError(subject, data.validate());
                     String target = target(data);
                     if (target != null) {
-                        checkName(what, target);
+                        checkName(subject, target);
                     }
                 }
             }
-            if (mistakes.size() == before && EncodedSet.bytes(set, all, origin) > MAX_SET_BYTES) {
-                mistakes.add(what + ": more than " + MAX_SET_BYTES + " bytes (must fit into one message)");
+            if (errors.size() == before && EncodedSet.encodedSize(set, records, origin) > MAX_SET_BYTES) {
+                errors.add(subject + ": more than " + MAX_SET_BYTES + " bytes (must fit into one message)");
             }
         }
 
-        private void checkShares(String what, List<RecordData> all, Map<RecordData, Integer> shares) {
-            if (!shares.keySet().equals(new HashSet<>(all))
-                    || shares.values().stream().anyMatch(share -> share < 1 || share > MAX_SHARE)) {
-                mistakes.add(what + ": shares " + shares + " (must be 1 to " + MAX_SHARE + " for each record)");
+        private void checkWeights(String subject, List<RecordData> records, Map<RecordData, Integer> weights) {
+            if (!weights.keySet().equals(new HashSet<>(records))
+                    || weights.values().stream().anyMatch(weight -> weight < 1 || weight > MAX_WEIGHT)) {
+                errors.add(subject + ": shares " + weights + " (must be 1 to " + MAX_WEIGHT + " for each record)");
             }
         }
 
@@ -309,18 +309,18 @@ public final class ZoneContents {
             return data instanceof RecordData.Service service ? service.target() : null;
         }
 
-        private void problem(String what, @Nullable String problem) {
-            if (problem != null) {
-                String line = what + ": " + problem;
-                if (!mistakes.contains(line)) {
-                    mistakes.add(line);
+        private void addError(String subject, @Nullable String error) {
+            if (error != null) {
+                String line = subject + ": " + error;
+                if (!errors.contains(line)) {
+                    errors.add(line);
                 }
             }
         }
 
-        private void range(String what, int value, int min, int max) {
+        private void checkRange(String subject, int value, int min, int max) {
             if (value < min || value > max) {
-                mistakes.add(what + ": " + value + " (must be " + min + " to " + max + ")");
+                errors.add(subject + ": " + value + " (must be " + min + " to " + max + ")");
             }
         }
     }

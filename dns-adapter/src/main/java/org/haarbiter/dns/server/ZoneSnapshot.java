@@ -16,22 +16,22 @@ final class ZoneSnapshot {
     final byte[] origin;
     final int originHash;
     /** The SOA record as negative answers carry it: its TTL says how long they may be kept (RFC 2308 5). */
-    final Answer negative;
+    final EncodedAnswer negativeSoa;
 
-    private final @Nullable Node[] buckets;
+    private final @Nullable ZoneNode[] buckets;
     private final int size;
 
-    private ZoneSnapshot(ZoneContents contents, byte[] origin, @Nullable Node[] buckets, int size) {
+    private ZoneSnapshot(ZoneContents contents, byte[] origin, @Nullable ZoneNode[] buckets, int size) {
         this.contents = contents;
         this.origin = origin;
         this.originHash = WireName.hash(origin);
         this.buckets = buckets;
         this.size = size;
         StartOfAuthority authority = contents.authority();
-        this.negative = new Answer(
-                Wire.TYPE_SOA,
+        this.negativeSoa = new EncodedAnswer(
+                WireFormat.TYPE_SOA,
                 Math.min(authority.ttlSeconds(), authority.minimumSeconds()),
-                List.of(soa(contents)),
+                List.of(encodeSoa(contents)),
                 null);
     }
 
@@ -45,16 +45,17 @@ final class ZoneSnapshot {
         if (previous == null
                 || !previous.contents.origin().equals(contents.origin())
                 || names > 2 * previous.buckets.length) {
-            return new Table(contents, regions, new @Nullable Node[capacity(names)], 0).all();
+            return new TableBuilder(contents, regions, new @Nullable ZoneNode[capacity(names)], 0).buildFull();
         }
-        return new Table(contents, regions, previous.buckets.clone(), previous.size).changed(previous.contents);
+        return new TableBuilder(contents, regions, previous.buckets.clone(), previous.size)
+                .buildIncremental(previous.contents);
     }
 
     /** The node of exactly this name; null where there is none. The name is in small letters, its hash that of {@link WireName}. */
     @Nullable
-    Node find(byte[] bytes, int from, int to, int hash) {
-        for (Node node = buckets[index(hash)]; node != null; node = node.next) {
-            if (node.hash == hash && node.is(bytes, from, to)) {
+    ZoneNode find(byte[] bytes, int from, int to, int hash) {
+        for (ZoneNode node = buckets[index(hash)]; node != null; node = node.next) {
+            if (node.hash == hash && node.nameEquals(bytes, from, to)) {
                 return node;
             }
         }
@@ -63,11 +64,11 @@ final class ZoneSnapshot {
 
     /** The node of the wildcard right below this name; null where there is none. */
     @Nullable
-    Node wildcard(byte[] bytes, int from, int to, int hash) {
-        int own = WireName.wildcardHash(hash);
-        for (Node node = buckets[index(own)]; node != null; node = node.next) {
+    ZoneNode wildcard(byte[] bytes, int from, int to, int hash) {
+        int wildcardHash = WireName.wildcardHash(hash);
+        for (ZoneNode node = buckets[index(wildcardHash)]; node != null; node = node.next) {
             byte[] name = node.name;
-            if (node.hash == own
+            if (node.hash == wildcardHash
                     && name.length == 2 + to - from
                     && name[0] == 1
                     && name[1] == '*'
@@ -96,7 +97,7 @@ final class ZoneSnapshot {
         return Math.max(64, Integer.highestOneBit(Math.max(1, names)) * 2);
     }
 
-    static byte[] soa(ZoneContents contents) {
+    static byte[] encodeSoa(ZoneContents contents) {
         StartOfAuthority authority = contents.authority();
         byte[] primary = WireName.of(WireName.absolute(authority.primary(), contents.origin()));
         byte[] mailbox = WireName.of(WireName.absolute(authority.mailbox(), contents.origin()));
@@ -112,14 +113,14 @@ final class ZoneSnapshot {
     }
 
     /** The hash table while it is put together. */
-    private static final class Table {
+    private static final class TableBuilder {
         private final ZoneContents contents;
         private final RegionNames regions;
         private final byte[] origin;
-        private final @Nullable Node[] buckets;
+        private final @Nullable ZoneNode[] buckets;
         private int size;
 
-        Table(ZoneContents contents, RegionNames regions, @Nullable Node[] buckets, int size) {
+        TableBuilder(ZoneContents contents, RegionNames regions, @Nullable ZoneNode[] buckets, int size) {
             this.contents = contents;
             this.regions = regions;
             this.origin = WireName.of(contents.origin());
@@ -127,27 +128,27 @@ final class ZoneSnapshot {
             this.size = size;
         }
 
-        ZoneSnapshot all() {
-            store(Node.of(origin, apex(), 0));
+        ZoneSnapshot buildFull() {
+            store(ZoneNode.of(origin, apex(), 0));
             byte[] state = WireName.of(WireName.absolute(ZoneContents.STATE_NAME, contents.origin()));
-            store(Node.ofState(state));
-            countAbove(state, 1);
+            store(ZoneNode.ofState(state));
+            updateAncestors(state, 1);
             for (String name : contents.names().keySet()) {
                 put(name);
             }
-            return done();
+            return build();
         }
 
-        ZoneSnapshot changed(ZoneContents from) {
-            Node old = node(origin);
-            store(Node.of(origin, apex(), old == null ? 0 : old.below));
+        ZoneSnapshot buildIncremental(ZoneContents from) {
+            ZoneNode old = node(origin);
+            store(ZoneNode.of(origin, apex(), old == null ? 0 : old.descendants));
             for (String name : contents.changedFrom(from)) {
                 put(name);
             }
-            return done();
+            return build();
         }
 
-        private ZoneSnapshot done() {
+        private ZoneSnapshot build() {
             return new ZoneSnapshot(contents, origin, buckets, size);
         }
 
@@ -157,17 +158,18 @@ final class ZoneSnapshot {
             for (String server : contents.nameServers()) {
                 servers.add(WireName.of(WireName.absolute(server, contents.origin())));
             }
-            List<EncodedSet> sets = encoded("@");
-            sets.add(apexSet(Wire.TYPE_SOA, ttlSeconds, List.of(soa(contents))));
-            sets.add(apexSet(Wire.TYPE_NS, ttlSeconds, servers));
+            List<EncodedSet> sets = encodeSets("@");
+            sets.add(apexSet(WireFormat.TYPE_SOA, ttlSeconds, List.of(encodeSoa(contents))));
+            sets.add(apexSet(WireFormat.TYPE_NS, ttlSeconds, servers));
             return sets;
         }
 
         private static EncodedSet apexSet(int type, int ttlSeconds, List<byte[]> data) {
-            return new EncodedSet(type, new Answer(type, ttlSeconds, data, null), new @Nullable Answer[0]);
+            return new EncodedSet(
+                    type, new EncodedAnswer(type, ttlSeconds, data, null), new @Nullable EncodedAnswer[0]);
         }
 
-        private List<EncodedSet> encoded(String name) {
+        private List<EncodedSet> encodeSets(String name) {
             List<EncodedSet> sets = new ArrayList<>();
             for (RecordSet set : contents.sets(name)) {
                 sets.add(EncodedSet.of(set, contents.origin(), regions));
@@ -181,17 +183,17 @@ final class ZoneSnapshot {
                 return; // encoded with the apex, always
             }
             byte[] wire = WireName.of(WireName.absolute(name, contents.origin()));
-            Node old = node(wire);
-            boolean had = old != null && old.hasData();
-            int below = old == null ? 0 : old.below;
-            List<EncodedSet> sets = encoded(name);
-            if (sets.isEmpty() && below == 0) {
+            ZoneNode old = node(wire);
+            boolean hadData = old != null && old.hasData();
+            int descendants = old == null ? 0 : old.descendants;
+            List<EncodedSet> sets = encodeSets(name);
+            if (sets.isEmpty() && descendants == 0) {
                 drop(wire);
             } else {
-                store(Node.of(wire, sets, below));
+                store(ZoneNode.of(wire, sets, descendants));
             }
-            if (had == sets.isEmpty()) {
-                countAbove(wire, had ? -1 : 1);
+            if (hadData == sets.isEmpty()) {
+                updateAncestors(wire, hadData ? -1 : 1);
             }
         }
 
@@ -199,16 +201,17 @@ final class ZoneSnapshot {
          * Tells all names above that they have one more, or one less, name below them. This creates and drops the names that exist only to
          * bear others.
          */
-        private void countAbove(byte[] wire, int difference) {
-            for (int at = 1 + wire[0]; wire.length - at >= origin.length; at += 1 + wire[at]) {
-                byte[] above = Arrays.copyOfRange(wire, at, wire.length);
-                Node node = node(above);
-                Node counted =
-                        node == null ? Node.of(above, List.of(), difference) : node.withBelow(node.below + difference);
-                if (counted.below == 0 && !counted.hasData() && above.length > origin.length) {
-                    drop(above);
+        private void updateAncestors(byte[] wire, int delta) {
+            for (int offset = 1 + wire[0]; wire.length - offset >= origin.length; offset += 1 + wire[offset]) {
+                byte[] ancestor = Arrays.copyOfRange(wire, offset, wire.length);
+                ZoneNode node = node(ancestor);
+                ZoneNode updated = node == null
+                        ? ZoneNode.of(ancestor, List.of(), delta)
+                        : node.withDescendants(node.descendants + delta);
+                if (updated.descendants == 0 && !updated.hasData() && ancestor.length > origin.length) {
+                    drop(ancestor);
                 } else {
-                    store(counted);
+                    store(updated);
                 }
             }
         }
@@ -217,39 +220,39 @@ final class ZoneSnapshot {
             return ZoneSnapshot.index(hash, buckets.length);
         }
 
-        private @Nullable Node node(byte[] wire) {
+        private @Nullable ZoneNode node(byte[] wire) {
             int hash = WireName.hash(wire);
-            for (Node node = buckets[index(hash)]; node != null; node = node.next) {
-                if (node.hash == hash && node.is(wire, 0, wire.length)) {
+            for (ZoneNode node = buckets[index(hash)]; node != null; node = node.next) {
+                if (node.hash == hash && node.nameEquals(wire, 0, wire.length)) {
                     return node;
                 }
             }
             return null;
         }
 
-        private void store(Node stored) {
-            size += without(stored.name, stored.hash) ? 0 : 1;
+        private void store(ZoneNode stored) {
+            size += unlink(stored.name, stored.hash) ? 0 : 1;
             int index = index(stored.hash);
             buckets[index] = stored.withNext(buckets[index]);
         }
 
         private void drop(byte[] wire) {
-            size -= without(wire, WireName.hash(wire)) ? 1 : 0;
+            size -= unlink(wire, WireName.hash(wire)) ? 1 : 0;
         }
 
         /** Takes a name out of its bucket. The nodes are shared with the snapshot before, so that a new bucket is made of copies. */
-        private boolean without(byte[] wire, int hash) {
+        private boolean unlink(byte[] wire, int hash) {
             int index = index(hash);
-            Node kept = null;
+            ZoneNode remaining = null;
             boolean found = false;
-            for (Node node = buckets[index]; node != null; node = node.next) {
-                if (node.hash == hash && node.is(wire, 0, wire.length)) {
+            for (ZoneNode node = buckets[index]; node != null; node = node.next) {
+                if (node.hash == hash && node.nameEquals(wire, 0, wire.length)) {
                     found = true;
                 } else {
-                    kept = node.withNext(kept);
+                    remaining = node.withNext(remaining);
                 }
             }
-            buckets[index] = kept;
+            buckets[index] = remaining;
             return found;
         }
     }

@@ -13,19 +13,19 @@ import org.jspecify.annotations.Nullable;
 /** The command that tells the file's reader that the file has changed. One run at a time; any thread. */
 final class ReloadCommand {
 
-    private static final int QUOTED_BYTES = 300;
+    private static final int MAX_QUOTED_BYTES = 300;
 
     private final List<String> command;
-    private final Duration limit;
+    private final Duration timeout;
 
     /**
      * Creates the command; runs nothing yet.
      *
      * @param command program and arguments; empty for nothing to run
      */
-    ReloadCommand(List<String> command, Duration limit) {
+    ReloadCommand(List<String> command, Duration timeout) {
         this.command = List.copyOf(command);
-        this.limit = limit;
+        this.timeout = timeout;
     }
 
     /** Runs the command. Returns the reason for its failure, as a sentence; null if it succeeded. */
@@ -33,7 +33,7 @@ final class ReloadCommand {
         if (command.isEmpty()) {
             return null;
         }
-        String shown = "reload-command '" + String.join(" ", command) + "'";
+        String description = "reload-command '" + String.join(" ", command) + "'";
         Path output = null;
         Process process = null;
         try {
@@ -45,19 +45,19 @@ final class ReloadCommand {
                     .redirectErrorStream(true)
                     .redirectOutput(output.toFile())
                     .start();
-            if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
-                return shown + " hasn't ended after " + limit.toMillis()
+            if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
+                return description + " hasn't ended after " + timeout.toMillis()
                         + " ms and was killed: see why it hangs, or raise reload-limit-millis";
             }
             return process.exitValue() == 0
                     ? null
-                    : shown + " ended with " + process.exitValue() + ": " + beginning(output)
+                    : description + " ended with " + process.exitValue() + ": " + readExcerpt(output)
                             + " (run it as ha-master's user to see why)";
         } catch (IOException e) {
-            return shown + " can't be run: " + e.getMessage();
+            return description + " can't be run: " + e.getMessage();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return shown + " was cut short: this process is stopping";
+            return description + " was cut short: this process is stopping";
         } finally {
             if (process != null) {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);
@@ -67,9 +67,9 @@ final class ReloadCommand {
         }
     }
 
-    private static String beginning(Path output) throws IOException {
+    private static String readExcerpt(Path output) throws IOException {
         try (InputStream in = Files.newInputStream(output)) {
-            String text = new String(in.readNBytes(QUOTED_BYTES), StandardCharsets.UTF_8).strip();
+            String text = new String(in.readNBytes(MAX_QUOTED_BYTES), StandardCharsets.UTF_8).strip();
             return text.isEmpty() ? "it said nothing" : text.replaceAll("\\s+", " ");
         }
     }
@@ -86,13 +86,13 @@ final class ReloadCommand {
 
     /** The reason why the command couldn't be run, found without running it; null if none is found. */
     @Nullable
-    String problem() {
+    String checkExecutable() {
         if (command.isEmpty()) {
             return null;
         }
         String program = command.get(0);
         if (program.indexOf('/') >= 0) {
-            return Files.isExecutable(Path.of(program)) ? null : missing(program, "an executable file");
+            return Files.isExecutable(Path.of(program)) ? null : notFoundMessage(program, "an executable file");
         }
         String path = System.getenv("PATH");
         for (String directory : (path == null ? "" : path).split(":", -1)) {
@@ -100,10 +100,10 @@ final class ReloadCommand {
                 return null;
             }
         }
-        return missing(program, "an executable in PATH, " + path);
+        return notFoundMessage(program, "an executable in PATH, " + path);
     }
 
-    private static String missing(String program, String expected) {
+    private static String notFoundMessage(String program, String expected) {
         return "reload-command: '" + program + "' (must be " + expected + ")";
     }
 }

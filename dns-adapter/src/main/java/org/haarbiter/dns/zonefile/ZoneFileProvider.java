@@ -8,16 +8,16 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.zone.AuthoritativeServers;
-import org.haarbiter.dns.zone.Reading;
-import org.haarbiter.dns.zone.ZoneRecords;
-import org.haarbiter.dns.zone.ZoneRecords.Held;
-import org.haarbiter.words.Problem;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.client.AuthoritativeServers;
+import org.haarbiter.dns.client.GroupRecords;
+import org.haarbiter.dns.client.GroupRecords.PublishedState;
+import org.haarbiter.dns.client.RecordComparison;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
@@ -35,12 +35,12 @@ public final class ZoneFileProvider implements DnsProvider {
 
     private final ZoneFileSettings settings;
     private final Name zone;
-    private final NamesFile file;
+    private final ManagedFile file;
     private final ReloadCommand reload;
     private final AuthoritativeServers servers;
 
     /** True if the file was written, perhaps by an earlier process, and its reader hasn't been told. */
-    private final AtomicBoolean reloadDue = new AtomicBoolean(true);
+    private final AtomicBoolean reloadPending = new AtomicBoolean(true);
 
     private volatile boolean closed;
 
@@ -56,8 +56,8 @@ public final class ZoneFileProvider implements DnsProvider {
         } catch (TextParseException e) {
             throw new IllegalArgumentException("the settings were checked, yet: " + e.getMessage(), e);
         }
-        this.file = new NamesFile(settings, zone, clock);
-        this.reload = new ReloadCommand(settings.reloadCommand(), Duration.ofMillis(settings.reloadLimitMillis()));
+        this.file = new ManagedFile(settings, zone, clock);
+        this.reload = new ReloadCommand(settings.reloadCommand(), Duration.ofMillis(settings.reloadTimeoutMillis()));
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), EPOCH_TTL_SECONDS);
     }
 
@@ -67,8 +67,8 @@ public final class ZoneFileProvider implements DnsProvider {
     }
 
     @Override
-    public PublishOutcome publish(WantedNames wanted, Duration limit) {
-        return publish(List.of(wanted), limit).get(0);
+    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+        return publish(List.of(desired), timeout).get(0);
     }
 
     /**
@@ -78,80 +78,80 @@ public final class ZoneFileProvider implements DnsProvider {
      * outcome is {@link Result#UNKNOWN}. The next call runs the command again.
      */
     @Override
-    public List<PublishOutcome> publish(List<WantedNames> wanted, Duration limit) {
+    public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
         if (closed) {
-            PublishOutcome stopping =
+            PublishOutcome closedOutcome =
                     new PublishOutcome(Result.UNKNOWN, name() + " is closed: this process is stopping");
-            return Collections.nCopies(wanted.size(), stopping);
+            return Collections.nCopies(desired.size(), closedOutcome);
         }
-        long deadline = System.nanoTime() + limit.toNanos();
+        long deadline = System.nanoTime() + timeout.toNanos();
         List<PublishOutcome> outcomes = new ArrayList<>();
         try {
-            file.change(names -> put(wanted, names, outcomes), deadline);
+            file.update(block -> put(desired, block, outcomes), deadline);
         } catch (IOException e) {
             // Whether the rename has happened isn't known; asked again, it is seen.
-            return Collections.nCopies(wanted.size(), new PublishOutcome(Result.UNKNOWN, file.words(e)));
+            return Collections.nCopies(desired.size(), new PublishOutcome(Result.UNKNOWN, file.describe(e)));
         }
-        String problem = reload();
-        if (problem == null) {
+        String error = reload();
+        if (error == null) {
             return outcomes;
         }
-        PublishOutcome unread = new PublishOutcome(
-                Result.UNKNOWN, settings.file() + " was written, but " + problem + ". It is run again");
+        PublishOutcome notReloaded = new PublishOutcome(
+                Result.UNKNOWN, settings.file() + " was written, but " + error + ". It is run again");
         return outcomes.stream()
-                .map(outcome -> outcome.result() == Result.PUBLISHED ? unread : outcome)
+                .map(outcome -> outcome.result() == Result.PUBLISHED ? notReloaded : outcome)
                 .toList();
     }
 
-    private boolean put(List<WantedNames> wanted, Names names, List<PublishOutcome> outcomes) {
+    private boolean put(List<DesiredRecords> desired, ManagedBlock block, List<PublishOutcome> outcomes) {
         boolean changed = false;
-        for (WantedNames group : wanted) {
-            ZoneRecords records;
+        for (DesiredRecords group : desired) {
+            GroupRecords records;
             try {
-                records = new ZoneRecords(zone, group, EPOCH_TTL_SECONDS);
+                records = new GroupRecords(zone, group, EPOCH_TTL_SECONDS);
             } catch (IllegalArgumentException e) {
                 outcomes.add(new PublishOutcome(Result.REFUSED, String.valueOf(e.getMessage())));
                 continue;
             }
-            Reading reading = names.reading(records);
-            Held held = reading.held();
-            if (held == null) {
-                outcomes.add(new PublishOutcome(Result.REFUSED, settings.file() + ": " + reading.detail()));
-            } else if (held.newerThan(records.epoch())) {
+            RecordComparison comparison = block.compare(records);
+            PublishedState published = comparison.published();
+            if (published == null) {
+                outcomes.add(new PublishOutcome(Result.REFUSED, settings.file() + ": " + comparison.detail()));
+            } else if (published.isNewerThan(records.epoch())) {
                 outcomes.add(new PublishOutcome(
                         Result.NEWER_EPOCH,
-                        settings.file() + ": " + records.epochName() + " holds epoch " + held.epoch()
+                        settings.file() + ": " + records.epochName() + " holds epoch " + published.epoch()
                                 + ", newer than " + records.epoch() + " of group " + group.group()
                                 + ": another leader has switched it since. Nothing was changed",
-                        held.epoch()));
+                        published.epoch()));
             } else {
-                if (reading.state() != ServerReading.State.MATCHES) {
-                    names.put(records);
+                if (comparison.state() != VerificationResult.State.MATCHES) {
+                    block.put(records);
                     changed = true;
                 }
                 outcomes.add(new PublishOutcome(Result.PUBLISHED, ""));
             }
         }
         if (changed) {
-            reloadDue.set(true);
+            reloadPending.set(true);
         }
         return changed;
     }
 
     private @Nullable String reload() {
-        if (!reloadDue.getAndSet(false)) {
+        if (!reloadPending.getAndSet(false)) {
             return null;
         }
-        String problem = reload.run();
-        if (problem != null) {
-            reloadDue.set(true);
+        String error = reload.run();
+        if (error != null) {
+            reloadPending.set(true);
         }
-        return problem;
+        return error;
     }
 
     @Override
-    public List<ServerReading> readBack(WantedNames wanted, Duration limit) {
-        return readBack(List.of(wanted), limit).get(0);
+    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+        return readBack(List.of(desired), timeout).get(0);
     }
 
     /**
@@ -160,41 +160,43 @@ public final class ZoneFileProvider implements DnsProvider {
      * <p>The file counts as the first server; the authoritative servers of the settings follow, if there are any.
      */
     @Override
-    public List<List<ServerReading>> readBack(List<WantedNames> wanted, Duration limit) {
-        List<List<ServerReading>> readings = servers.readBack(wanted, limit, (server, epochName, held) -> {});
-        Names names = null;
-        String problem = "not read: this process is stopping";
+    public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+        List<List<VerificationResult>> results =
+                servers.readBack(desired, timeout, (server, epochName, published) -> {});
+        ManagedBlock block = null;
+        String error = "not read: this process is stopping";
         try {
-            names = closed ? null : file.read();
+            block = closed ? null : file.read();
         } catch (IOException e) {
-            problem = file.words(e);
+            error = file.describe(e);
         }
-        for (int i = 0; i < wanted.size(); i++) {
-            readings.get(i).add(0, reading(names, problem, wanted.get(i)));
+        for (int i = 0; i < desired.size(); i++) {
+            results.get(i).add(0, verifyFile(block, error, desired.get(i)));
         }
-        return readings;
+        return results;
     }
 
-    private ServerReading reading(@Nullable Names names, String problem, WantedNames wanted) {
-        String where = settings.file().toString();
-        if (names == null) {
-            return new ServerReading(where, ServerReading.State.UNREACHABLE, problem);
+    private VerificationResult verifyFile(@Nullable ManagedBlock block, String error, DesiredRecords desired) {
+        String location = settings.file().toString();
+        if (block == null) {
+            return new VerificationResult(location, VerificationResult.State.UNREACHABLE, error);
         }
         try {
-            Reading reading = names.reading(new ZoneRecords(zone, wanted, EPOCH_TTL_SECONDS));
-            return new ServerReading(where, reading.state(), reading.detail());
+            RecordComparison comparison = block.compare(new GroupRecords(zone, desired, EPOCH_TTL_SECONDS));
+            return new VerificationResult(location, comparison.state(), comparison.detail());
         } catch (IllegalArgumentException e) {
-            return new ServerReading(where, ServerReading.State.DIFFERS, "can't hold this: " + e.getMessage());
+            return new VerificationResult(
+                    location, VerificationResult.State.DIFFERS, "can't hold this: " + e.getMessage());
         }
     }
 
     /** Checks that the file could be written and the reload command run, without doing either. */
     @Override
-    public List<Problem> warnings(WantedNames wanted, Duration limit) {
+    public List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         List<Problem> warnings = new ArrayList<>();
-        for (String problem : Arrays.asList(file.problem(), reload.problem())) {
-            if (problem != null) {
-                warnings.add(DnsProvider.checkFailed(problem));
+        for (String error : Arrays.asList(file.checkWritable(), reload.checkExecutable())) {
+            if (error != null) {
+                warnings.add(DnsProvider.checkFailed(error));
             }
         }
         return warnings;

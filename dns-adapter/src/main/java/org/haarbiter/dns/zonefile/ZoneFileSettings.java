@@ -3,10 +3,10 @@ package org.haarbiter.dns.zonefile;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
-import org.haarbiter.dns.zone.Spelling;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param soa {@code PRIMARY-NAME-SERVER HOSTMASTER} for a block that begins with an SOA record of its own, whose serial number
  *     grows with each change; null for none. For zone files only
  * @param reloadCommand run after each change, without a shell; empty for none
- * @param reloadLimitMillis the time after which the command is killed, 10 to 60000
+ * @param reloadTimeoutMillis the time after which the command is killed, 10 to 60000
  * @param authoritativeServers asked in the read-back besides the file, by address; empty for none
  */
 public record ZoneFileSettings(
@@ -27,8 +27,8 @@ public record ZoneFileSettings(
         Format format,
         @Nullable String soa,
         List<String> reloadCommand,
-        int reloadLimitMillis,
-        List<Endpoint> authoritativeServers)
+        int reloadTimeoutMillis,
+        List<HostPort> authoritativeServers)
         implements DnsSettings {
 
     /** How the names are written. */
@@ -45,34 +45,34 @@ public record ZoneFileSettings(
      * @throws IllegalArgumentException with one line for each mistake
      */
     public ZoneFileSettings {
-        zone = Spelling.absolute(zone);
+        zone = DnsNameSyntax.absolute(zone);
         reloadCommand = List.copyOf(reloadCommand);
         authoritativeServers = List.copyOf(authoritativeServers);
-        List<String> mistakes = new ArrayList<>(Spelling.nameMistakes("zone", zone));
-        mistakes.addAll(Spelling.authoritativeServersMistakes(authoritativeServers));
+        List<String> errors = new ArrayList<>(DnsNameSyntax.validateName("zone", zone));
+        errors.addAll(DnsNameSyntax.validateServers(authoritativeServers));
         if (file.getFileName() == null) {
-            mistakes.add("file: " + file + " (must be the path of a file)");
+            errors.add("file: " + file + " (must be the path of a file)");
         }
         if (soa != null && format != Format.ZONE) {
-            mistakes.add("soa: '" + soa + "' (belongs to format zone)");
+            errors.add("soa: '" + soa + "' (belongs to format zone)");
         } else if (soa != null && !isSoa(soa)) {
-            mistakes.add("soa: '" + soa
+            errors.add("soa: '" + soa
                     + "' (must be the primary name server and the hostmaster's mailbox as two domain names,"
                     + " e.g. 'ns1.example. hostmaster.example.')");
         }
-        if (reloadLimitMillis < 10 || reloadLimitMillis > 60_000) {
-            mistakes.add("reload-limit-millis: " + reloadLimitMillis + " (must be 10 to 60000)");
+        if (reloadTimeoutMillis < 10 || reloadTimeoutMillis > 60_000) {
+            errors.add("reload-limit-millis: " + reloadTimeoutMillis + " (must be 10 to 60000)");
         }
-        if (!mistakes.isEmpty()) {
-            throw new IllegalArgumentException(String.join("\n", mistakes));
+        if (!errors.isEmpty()) {
+            throw new IllegalArgumentException(String.join("\n", errors));
         }
     }
 
     private static boolean isSoa(String text) {
         String[] names = text.strip().split("\\s+", -1);
         return names.length == 2
-                && Spelling.nameMistakes("soa", names[0]).isEmpty()
-                && Spelling.nameMistakes("soa", names[1]).isEmpty();
+                && DnsNameSyntax.validateName("soa", names[0]).isEmpty()
+                && DnsNameSyntax.validateName("soa", names[1]).isEmpty();
     }
 
     @Override

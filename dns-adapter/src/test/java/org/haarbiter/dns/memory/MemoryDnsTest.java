@@ -6,8 +6,8 @@ import java.util.List;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsProviderContract;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.memory.MemoryDns.Manner;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.memory.MemoryDns.Behavior;
 import org.junit.jupiter.api.Test;
 
 class MemoryDnsTest extends DnsProviderContract {
@@ -20,7 +20,7 @@ class MemoryDnsTest extends DnsProviderContract {
     }
 
     @Override
-    protected DnsProvider another() {
+    protected DnsProvider secondProvider() {
         return dns;
     }
 
@@ -36,37 +36,37 @@ class MemoryDnsTest extends DnsProviderContract {
     }
 
     @Override
-    protected long changes() {
-        return dns.changes();
+    protected long changeCount() {
+        return dns.changeCount();
     }
 
     @Test
-    void unreachableItIsNeitherChangedNorRead() {
-        dns.behave(Manner.UNREACHABLE);
-        assertThat(dns.publish(wanted(1, "10.0.0.1"), LIMIT).result()).isEqualTo(Result.UNKNOWN);
-        assertThat(dns.readBack(wanted(1, "10.0.0.1"), LIMIT))
-                .extracting(ServerReading::state)
-                .containsExactly(ServerReading.State.UNREACHABLE);
+    void unreachableZoneFailsUpdatesAndReads() {
+        dns.setBehavior(Behavior.UNREACHABLE);
+        assertThat(dns.publish(desired(1, "10.0.0.1"), TIMEOUT).result()).isEqualTo(Result.UNKNOWN);
+        assertThat(dns.readBack(desired(1, "10.0.0.1"), TIMEOUT))
+                .extracting(VerificationResult::state)
+                .containsExactly(VerificationResult.State.UNREACHABLE);
 
-        dns.behave(Manner.ANSWERS);
-        assertThat(lookup(rw())).isEmpty();
-        published(dns, wanted(1, "10.0.0.1"));
+        dns.setBehavior(Behavior.ANSWERS);
+        assertThat(lookup(writeName())).isEmpty();
+        assertPublishes(dns, desired(1, "10.0.0.1"));
     }
 
     @Test
-    void refusingItCanStillBeRead() {
-        published(dns, wanted(1, "10.0.0.1"));
-        dns.behave(Manner.REFUSES);
-        assertThat(dns.publish(wanted(2, "10.0.0.2"), LIMIT).result()).isEqualTo(Result.REFUSED);
-        assertThat(dns.readBack(wanted(1, "10.0.0.1"), LIMIT))
-                .extracting(ServerReading::state)
-                .containsExactly(ServerReading.State.MATCHES);
+    void zoneThatRejectsUpdatesIsStillReadable() {
+        assertPublishes(dns, desired(1, "10.0.0.1"));
+        dns.setBehavior(Behavior.REFUSES);
+        assertThat(dns.publish(desired(2, "10.0.0.2"), TIMEOUT).result()).isEqualTo(Result.REFUSED);
+        assertThat(dns.readBack(desired(1, "10.0.0.1"), TIMEOUT))
+                .extracting(VerificationResult::state)
+                .containsExactly(VerificationResult.State.MATCHES);
     }
 
     @Test
-    void losingAnswersItIsChangedAllTheSame() {
-        dns.behave(Manner.LOSES_ANSWERS);
-        assertThat(dns.publish(wanted(1, "10.0.0.1"), LIMIT).result()).isEqualTo(Result.UNKNOWN);
-        assertThat(lookup(rw())).containsExactly("10.0.0.1");
+    void updateIsAppliedWhenResponseIsLost() {
+        dns.setBehavior(Behavior.LOSES_ANSWERS);
+        assertThat(dns.publish(desired(1, "10.0.0.1"), TIMEOUT).result()).isEqualTo(Result.UNKNOWN);
+        assertThat(lookup(writeName())).containsExactly("10.0.0.1");
     }
 }

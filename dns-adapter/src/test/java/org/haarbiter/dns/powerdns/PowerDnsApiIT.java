@@ -1,26 +1,26 @@
 package org.haarbiter.dns.powerdns;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.haarbiter.dns.lab.DnsServers.ZONE;
-import static org.haarbiter.dns.lab.PowerDnsServers.API_KEY;
+import static org.haarbiter.dns.testkit.DnsServers.ZONE;
+import static org.haarbiter.dns.testkit.PowerDnsServers.API_KEY;
 
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsProviderContract;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading.State;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.WantedNames.AddressName;
-import org.haarbiter.dns.lab.DnsServers;
-import org.haarbiter.dns.lab.PowerDnsServers;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.dns.VerificationResult.State;
+import org.haarbiter.dns.testkit.DnsServers;
+import org.haarbiter.dns.testkit.PowerDnsServers;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -65,7 +65,7 @@ class PowerDnsApiIT extends DnsProviderContract {
     }
 
     private static PowerDnsApiProvider provider(
-            String zone, String serverId, String apiKey, List<Endpoint> authoritative) {
+            String zone, String serverId, String apiKey, List<HostPort> authoritative) {
         return new PowerDnsApiProvider(
                 new PowerDnsApiSettings(zone, servers.api(), serverId, null, apiKey, authoritative));
     }
@@ -76,12 +76,12 @@ class PowerDnsApiIT extends DnsProviderContract {
     }
 
     @Override
-    protected DnsProvider another() {
+    protected DnsProvider secondProvider() {
         return second;
     }
 
     @Override
-    protected boolean comparesAndSets() {
+    protected boolean supportsCompareAndSet() {
         return false;
     }
 
@@ -92,11 +92,11 @@ class PowerDnsApiIT extends DnsProviderContract {
 
     @Override
     protected List<String> epochTexts(String epochName) {
-        return DnsServers.texts(servers.primary(), epochName);
+        return DnsServers.txtValues(servers.primary(), epochName);
     }
 
     @Override
-    protected long changes() {
+    protected long changeCount() {
         return DnsServers.serial(servers.primary());
     }
 
@@ -108,24 +108,24 @@ class PowerDnsApiIT extends DnsProviderContract {
                 "other.test | localhost | only-for-tests | answered 404.*it has no zone other\\.test\\. on server localhost",
                 "db.test    | elsewhere | only-for-tests | answered 404.*on server elsewhere",
             })
-    void refusalSaysWhatToDo(String zone, String serverId, String apiKey, String words) {
-        try (PowerDnsApiProvider wrong = provider(zone, serverId, apiKey, List.of(servers.primary()))) {
-            PublishOutcome outcome = wrong.publish(wanted(1, "10.0.0.1"), LIMIT);
+    void rejectionIncludesRemedy(String zone, String serverId, String apiKey, String pattern) {
+        try (PowerDnsApiProvider misconfigured = provider(zone, serverId, apiKey, List.of(servers.primary()))) {
+            PublishOutcome outcome = misconfigured.publish(desired(1, "10.0.0.1"), TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.REFUSED);
-            assertThat(outcome.detail()).startsWith(servers.api().toString()).containsPattern(words);
-            assertThat(wrong.warnings(wanted(1, "10.0.0.1"), LIMIT))
+            assertThat(outcome.detail()).startsWith(servers.api().toString()).containsPattern(pattern);
+            assertThat(misconfigured.warnings(desired(1, "10.0.0.1"), TIMEOUT))
                     .singleElement()
                     .asString()
-                    .containsPattern(words);
-            assertThat(lookup(rw())).isEmpty();
+                    .containsPattern(pattern);
+            assertThat(lookup(writeName())).isEmpty();
         }
     }
 
     @Test
-    void zoneWhoseSerialDoesntGrowIsWarnedOf() {
-        assertThat(first.warnings(wanted(1, "10.0.0.1"), LIMIT)).isEmpty();
-        try (PowerDnsApiProvider closed = provider("closed.test", "localhost", API_KEY, List.of(servers.primary()))) {
-            assertThat(closed.warnings(wanted(1, "10.0.0.1"), LIMIT))
+    void warnsIfSerialIsNotIncremented() {
+        assertThat(first.warnings(desired(1, "10.0.0.1"), TIMEOUT)).isEmpty();
+        try (PowerDnsApiProvider provider = provider("closed.test", "localhost", API_KEY, List.of(servers.primary()))) {
+            assertThat(provider.warnings(desired(1, "10.0.0.1"), TIMEOUT))
                     .singleElement()
                     .returns(ProblemCode.DNS_SERIAL_NOT_INCREASED, Problem::code)
                     .asString()
@@ -134,15 +134,15 @@ class PowerDnsApiIT extends DnsProviderContract {
     }
 
     @Test
-    void nameBesideACnameDoesntHoldUpOtherGroups() {
-        published(first, wanted(1, "10.0.0.1"));
-        List<WantedNames> all = new ArrayList<>();
+    void cnameConflictDoesNotBlockOtherGroups() {
+        assertPublishes(first, desired(1, "10.0.0.1"));
+        List<DesiredRecords> groups = new ArrayList<>();
         for (int i = 0; i < 9; i++) {
             String name = i == 4 ? "alias" : group() + "-" + i;
-            all.add(new WantedNames(
+            groups.add(new DesiredRecords(
                     name, 1, "_ha-epoch." + name, List.of(new AddressName(name, List.of("10.0.0.1"), 1))));
         }
-        List<PublishOutcome> outcomes = first.publish(all, LIMIT);
+        List<PublishOutcome> outcomes = first.publish(groups, TIMEOUT);
         for (int i = 0; i < 9; i++) {
             assertThat(outcomes.get(i).result())
                     .as(outcomes.get(i).detail())
@@ -152,27 +152,28 @@ class PowerDnsApiIT extends DnsProviderContract {
     }
 
     @Test
-    void theSecondaryIsToldAtOnce() {
-        try (PowerDnsApiProvider both =
+    void secondaryIsNotifiedImmediately() {
+        try (PowerDnsApiProvider provider =
                 provider(ZONE, "localhost", API_KEY, List.of(servers.primary(), servers.secondary()))) {
-            WantedNames wanted = wanted(1, "10.0.0.1", "10.0.0.2", "fd00::2");
-            published(both, wanted);
+            DesiredRecords desired = desired(1, "10.0.0.1", "10.0.0.2", "fd00::2");
+            assertPublishes(provider, desired);
             DnsServers.await(
                     "the secondary",
-                    () -> both.readBack(wanted, LIMIT).stream().allMatch(reading -> reading.state() == State.MATCHES));
-            assertThat(DnsServers.addresses(servers.secondary(), rw())).containsExactly("10.0.0.1");
+                    () -> provider.readBack(desired, TIMEOUT).stream()
+                            .allMatch(result -> result.state() == State.MATCHES));
+            assertThat(DnsServers.addresses(servers.secondary(), writeName())).containsExactly("10.0.0.1");
         }
     }
 
     /** The API can't hold it off, so it must be seen, and the next update must put it right. */
     @Test
-    void whatALateRequestTakesBackIsPutRight() throws IOException {
-        published(first, wanted(5, "10.0.0.5"));
+    void nextUpdateRepairsOverwriteByLateRequest() throws IOException {
+        assertPublishes(first, desired(5, "10.0.0.5"));
         DnsServers.signal(servers.primaryProcess(), "STOP");
-        Thread late = new Thread(() -> second.publish(wanted(6, "10.0.0.6"), LIMIT));
-        late.start();
+        Thread latePublisher = new Thread(() -> second.publish(desired(6, "10.0.0.6"), TIMEOUT));
+        latePublisher.start();
         try {
-            PublishOutcome outcome = first.publish(wanted(7, "10.0.0.7"), Duration.ofMillis(300));
+            PublishOutcome outcome = first.publish(desired(7, "10.0.0.7"), Duration.ofMillis(300));
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("no answer to GET");
         } finally {
@@ -180,13 +181,14 @@ class PowerDnsApiIT extends DnsProviderContract {
         }
         // With SQLite the two may lock each other out.
         DnsServers.await(
-                "the update", () -> first.publish(wanted(7, "10.0.0.7"), LIMIT).result() == Result.PUBLISHED);
-        DnsServers.await("the end of the late one", () -> !late.isAlive());
-        if (first.readBack(wanted(7, "10.0.0.7"), LIMIT).get(0).state() != State.MATCHES) {
-            published(first, wanted(7, "10.0.0.7"));
+                "the update",
+                () -> first.publish(desired(7, "10.0.0.7"), TIMEOUT).result() == Result.PUBLISHED);
+        DnsServers.await("the end of the late one", () -> !latePublisher.isAlive());
+        if (first.readBack(desired(7, "10.0.0.7"), TIMEOUT).get(0).state() != State.MATCHES) {
+            assertPublishes(first, desired(7, "10.0.0.7"));
         }
-        assertThat(lookup(rw())).containsExactly("10.0.0.7");
+        assertThat(lookup(writeName())).containsExactly("10.0.0.7");
         assertThat(epochTexts(epochName())).containsExactly("7");
-        assertThat(second.publish(wanted(6, "10.0.0.6"), LIMIT).result()).isEqualTo(Result.NEWER_EPOCH);
+        assertThat(second.publish(desired(6, "10.0.0.6"), TIMEOUT).result()).isEqualTo(Result.NEWER_EPOCH);
     }
 }

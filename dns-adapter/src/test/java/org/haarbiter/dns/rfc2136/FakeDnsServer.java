@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Opcode;
 import org.xbill.DNS.Record;
@@ -48,54 +48,54 @@ final class FakeDnsServer implements AutoCloseable {
     }
 
     /** What the server bears. */
-    static final class Limits {
+    static final class TcpOptions {
         /** After so many it closes the connection. */
-        int messagesOfAConnection = Integer.MAX_VALUE;
+        int maxMessagesPerConnection = Integer.MAX_VALUE;
 
         /** Nobody listens there. */
-        boolean withoutTcp;
+        boolean tcpDisabled;
 
         /** Connections are made, and nothing comes of them. */
-        boolean deafByTcp;
+        boolean tcpUnresponsive;
     }
 
-    private final Limits limits;
+    private final TcpOptions tcpOptions;
     private final AtomicInteger connections = new AtomicInteger();
     private final DatagramSocket udp;
     private final ServerSocket tcp;
-    private final Function<Request, List<byte[]>> behaviour;
+    private final Function<Request, List<byte[]>> handler;
     private final CopyOnWriteArrayList<Request> requests = new CopyOnWriteArrayList<>();
     private final CopyOnWriteArrayList<Throwable> failures = new CopyOnWriteArrayList<>();
 
-    FakeDnsServer(Function<Request, List<byte[]>> behaviour) throws IOException {
-        this(behaviour, new Limits());
+    FakeDnsServer(Function<Request, List<byte[]>> handler) throws IOException {
+        this(handler, new TcpOptions());
     }
 
-    FakeDnsServer(Function<Request, List<byte[]>> behaviour, Limits limits) throws IOException {
-        this.limits = limits;
-        this.behaviour = behaviour;
+    FakeDnsServer(Function<Request, List<byte[]>> handler, TcpOptions tcpOptions) throws IOException {
+        this.tcpOptions = tcpOptions;
+        this.handler = handler;
         InetAddress loopback = InetAddress.getByAddress(new byte[] {127, 0, 0, 1});
-        DatagramSocket datagrams = null;
-        ServerSocket listening = null;
-        BindException taken = null;
-        for (int draw = 0; draw < 50 && datagrams == null; draw++) {
-            listening = new ServerSocket(0, 50, loopback);
+        DatagramSocket udpSocket = null;
+        ServerSocket tcpSocket = null;
+        BindException bindFailure = null;
+        for (int attempt = 0; attempt < 50 && udpSocket == null; attempt++) {
+            tcpSocket = new ServerSocket(0, 50, loopback);
             try {
-                datagrams = new DatagramSocket(new InetSocketAddress(loopback, listening.getLocalPort()));
+                udpSocket = new DatagramSocket(new InetSocketAddress(loopback, tcpSocket.getLocalPort()));
             } catch (BindException e) {
-                taken = e; // that number is in use for UDP: draw another
-                listening.close();
+                bindFailure = e; // that number is in use for UDP: draw another
+                tcpSocket.close();
             }
         }
-        if (datagrams == null || listening == null) {
-            throw new IOException("no port is free for both UDP and TCP", taken);
+        if (udpSocket == null || tcpSocket == null) {
+            throw new IOException("no port is free for both UDP and TCP", bindFailure);
         }
-        this.udp = datagrams;
-        this.tcp = listening;
+        this.udp = udpSocket;
+        this.tcp = tcpSocket;
         start(this::serveUdp, "fake-dns-udp");
-        if (limits.withoutTcp) {
+        if (tcpOptions.tcpDisabled) {
             tcp.close();
-        } else if (!limits.deafByTcp) {
+        } else if (!tcpOptions.tcpUnresponsive) {
             start(this::serveTcp, "fake-dns-tcp");
         }
     }
@@ -105,8 +105,8 @@ final class FakeDnsServer implements AutoCloseable {
         return connections.get();
     }
 
-    Endpoint endpoint() {
-        return new Endpoint("127.0.0.1", udp.getLocalPort());
+    HostPort endpoint() {
+        return new HostPort("127.0.0.1", udp.getLocalPort());
     }
 
     /** The updates that came in, in their order. */
@@ -167,17 +167,17 @@ final class FakeDnsServer implements AutoCloseable {
                         try (socket) {
                             DataInputStream in = new DataInputStream(socket.getInputStream());
                             DataOutputStream out = new DataOutputStream(socket.getOutputStream());
-                            int high = in.read();
-                            for (int i = 0; i < limits.messagesOfAConnection && high >= 0; i++) {
-                                byte[] wire = new byte[high << 8 | in.readUnsignedByte()];
+                            int lengthHighByte = in.read();
+                            for (int i = 0; i < tcpOptions.maxMessagesPerConnection && lengthHighByte >= 0; i++) {
+                                byte[] wire = new byte[lengthHighByte << 8 | in.readUnsignedByte()];
                                 in.readFully(wire);
                                 for (byte[] reply : handle(wire, true)) {
                                     out.writeShort(reply.length);
                                     out.write(reply);
                                 }
-                                high = in.read(); // the end where the client closes
+                                lengthHighByte = in.read(); // the end where the client closes
                             }
-                        } catch (SocketException clientGaveUp) {
+                        } catch (SocketException clientTimedOut) {
                             // A client that times out closes its connection before the reply; its outcome shows that.
                         }
                     },
@@ -185,10 +185,10 @@ final class FakeDnsServer implements AutoCloseable {
         }
     }
 
-    private List<byte[]> handle(byte[] wire, boolean byTcp) throws IOException {
-        Request request = new Request(new Message(wire), wire, byTcp);
+    private List<byte[]> handle(byte[] wire, boolean overTcp) throws IOException {
+        Request request = new Request(new Message(wire), wire, overTcp);
         requests.add(request);
-        return behaviour.apply(request);
+        return handler.apply(request);
     }
 
     /** Ends it, and fails where the server itself failed. */

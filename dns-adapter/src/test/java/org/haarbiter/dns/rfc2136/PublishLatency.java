@@ -12,42 +12,42 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.WantedNames.AddressName;
-import org.haarbiter.dns.lab.BindServers;
-import org.haarbiter.dns.lab.DnsServers;
-import org.haarbiter.dns.lab.KnotServers;
-import org.haarbiter.dns.lab.PowerDnsServers;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.testkit.BindServers;
+import org.haarbiter.dns.testkit.DnsServers;
+import org.haarbiter.dns.testkit.KnotServers;
+import org.haarbiter.dns.testkit.PowerDnsServers;
 
 /**
  * Measures the DNS part of a switch on a real server. Run with the module's test class path:
- * {@code java -cp ... org.haarbiter.dns.rfc2136.PublishLatency bind|knot|powerdns [first|cold|storm]}; with {@code first}, only a
- * process's first update, with {@code cold} the same without time to warm up, and with {@code storm} 1,000 names at once.
+ * {@code java -cp ... org.haarbiter.dns.rfc2136.PublishLatency bind|knot|powerdns [first|cold|storm]}; with {@code measureFirstUpdate}, only a
+ * process's first update, with {@code cold} the same without time to warm up, and with {@code measureBatch} 1,000 names at once.
  */
 final class PublishLatency {
 
-    private static final Duration LIMIT = Duration.ofSeconds(5);
+    private static final Duration TIMEOUT = Duration.ofSeconds(5);
     private static final int ROUNDS = 200;
-    private static final Duration STORM_LIMIT = Duration.ofSeconds(20);
-    private static final int STORMS = 10;
-    private static final int WARM_UP_STORMS = 10;
+    private static final Duration BATCH_TIMEOUT = Duration.ofSeconds(20);
+    private static final int BATCH_ROUNDS = 10;
+    private static final int WARM_UP_BATCH_ROUNDS = 10;
 
     private PublishLatency() {}
 
     public static void main(String[] arguments) throws IOException {
-        String what = arguments.length > 1 ? arguments[1] : "all";
+        String mode = arguments.length > 1 ? arguments[1] : "all";
         Path directory = Files.createTempDirectory("publish-latency");
-        try (DnsServers servers = servers(arguments.length > 0 ? arguments[0] : "bind", directory)) {
-            switch (what) {
-                case "all" -> all(servers);
-                case "first" -> first(servers, false);
-                case "cold" -> first(servers, true);
-                case "storm" -> storm(servers);
-                default -> throw new IllegalArgumentException(what + " (must be first, cold, storm or nothing)");
+        try (DnsServers servers = startServers(arguments.length > 0 ? arguments[0] : "bind", directory)) {
+            switch (mode) {
+                case "all" -> measureSingleUpdates(servers);
+                case "first" -> measureFirstUpdate(servers, false);
+                case "cold" -> measureFirstUpdate(servers, true);
+                case "storm" -> measureBatch(servers);
+                default -> throw new IllegalArgumentException(mode + " (must be first, cold, storm or nothing)");
             }
         } finally {
             try (Stream<Path> files = Files.walk(directory)) {
@@ -58,7 +58,7 @@ final class PublishLatency {
         }
     }
 
-    private static DnsServers servers(String kind, Path directory) throws IOException {
+    private static DnsServers startServers(String kind, Path directory) throws IOException {
         return switch (kind) {
             case "bind" -> new BindServers(directory);
             case "knot" -> new KnotServers(directory);
@@ -68,51 +68,51 @@ final class PublishLatency {
     }
 
     /** 500 groups with two names each, whose epochs are remembered, as in a leader that has led for a while. */
-    private static void storm(DnsServers servers) {
+    private static void measureBatch(DnsServers servers) {
         try (Rfc2136Provider provider = provider(servers)) {
-            long[] taken = new long[STORMS];
-            long[] seen = new long[STORMS];
-            long[] shown = new long[STORMS];
-            for (int round = -WARM_UP_STORMS; round < STORMS; round++) {
-                int epoch = round + WARM_UP_STORMS + 1;
-                List<WantedNames> all = IntStream.range(0, 500)
-                        .mapToObj(i -> pair("g" + i, epoch))
+            long[] acceptedNanos = new long[BATCH_ROUNDS];
+            long[] visibleNanos = new long[BATCH_ROUNDS];
+            long[] verifiedNanos = new long[BATCH_ROUNDS];
+            for (int round = -WARM_UP_BATCH_ROUNDS; round < BATCH_ROUNDS; round++) {
+                int epoch = round + WARM_UP_BATCH_ROUNDS + 1;
+                List<DesiredRecords> groups = IntStream.range(0, 500)
+                        .mapToObj(i -> twoNames("g" + i, epoch))
                         .toList();
                 long started = System.nanoTime();
                 CompletableFuture<Long> visible = CompletableFuture.supplyAsync(() -> {
-                    WantedNames last = all.get(all.size() - 1);
-                    for (Endpoint server : List.of(servers.primary(), servers.secondary())) {
+                    DesiredRecords last = groups.get(groups.size() - 1);
+                    for (HostPort server : List.of(servers.primary(), servers.secondary())) {
                         DnsServers.await(
                                 "the last name",
-                                () -> DnsServers.texts(server, last.epochName())
+                                () -> DnsServers.txtValues(server, last.epochName())
                                         .equals(List.of(Integer.toString(epoch))));
                     }
                     return System.nanoTime() - started;
                 });
-                List<PublishOutcome> outcomes = provider.publish(all, STORM_LIMIT);
-                long took = System.nanoTime() - started;
+                List<PublishOutcome> outcomes = provider.publish(groups, BATCH_TIMEOUT);
+                long elapsedNanos = System.nanoTime() - started;
                 assertThat(outcomes).extracting(PublishOutcome::result).containsOnly(Result.PUBLISHED);
-                long seenAfter = visible.join();
+                long visibleAfterNanos = visible.join();
                 DnsServers.await(
                         "both servers",
-                        () -> provider.readBack(all, STORM_LIMIT).stream()
+                        () -> provider.readBack(groups, BATCH_TIMEOUT).stream()
                                 .flatMap(List::stream)
-                                .allMatch(reading -> reading.state() == ServerReading.State.MATCHES));
+                                .allMatch(result -> result.state() == VerificationResult.State.MATCHES));
                 if (round >= 0) {
-                    taken[round] = took;
-                    seen[round] = seenAfter;
-                    shown[round] = System.nanoTime() - started;
+                    acceptedNanos[round] = elapsedNanos;
+                    visibleNanos[round] = visibleAfterNanos;
+                    verifiedNanos[round] = System.nanoTime() - started;
                 }
             }
-            print("1,000 names: update answered", taken);
-            print("1,000 names: the last one seen on the primary and the secondary", seen);
-            print("1,000 names: read-back of all on both begun after that and done", shown);
+            print("1,000 names: update answered", acceptedNanos);
+            print("1,000 names: the last one seen on the primary and the secondary", visibleNanos);
+            print("1,000 names: read-back of all on both begun after that and done", verifiedNanos);
         }
     }
 
-    private static WantedNames pair(String group, int epoch) {
+    private static DesiredRecords twoNames(String group, int epoch) {
         String address = "10." + (1 + epoch % 3) + ".0.1";
-        return new WantedNames(
+        return new DesiredRecords(
                 group,
                 epoch,
                 "_ha-epoch." + group,
@@ -132,62 +132,62 @@ final class PublishLatency {
                 1));
     }
 
-    private static void first(DnsServers servers, boolean atOnce) {
+    private static void measureFirstUpdate(DnsServers servers, boolean skipWarmUp) {
         try (Rfc2136Provider provider = provider(servers)) {
-            if (!atOnce) {
+            if (!skipWarmUp) {
                 DnsServers.await("the warming-up", provider::isWarm);
             }
-            System.out.printf("first update of the process: %.1f ms%n", publish(provider, wanted("first", 1)) / 1e6);
-            System.out.printf("second: %.1f ms%n", publish(provider, wanted("first", 2)) / 1e6);
+            System.out.printf("first update of the process: %.1f ms%n", publish(provider, desired("first", 1)) / 1e6);
+            System.out.printf("second: %.1f ms%n", publish(provider, desired("first", 2)) / 1e6);
         }
     }
 
-    private static void all(DnsServers servers) {
+    private static void measureSingleUpdates(DnsServers servers) {
         try (Rfc2136Provider provider = provider(servers)) {
             for (int epoch = 1; epoch <= 50; epoch++) {
-                publish(provider, wanted("warm", epoch));
+                publish(provider, desired("warm", epoch));
             }
-            long[] known = new long[ROUNDS];
-            long[] shown = new long[ROUNDS];
-            long[] look = new long[ROUNDS];
+            long[] cachedNanos = new long[ROUNDS];
+            long[] verifiedNanos = new long[ROUNDS];
+            long[] readBackNanos = new long[ROUNDS];
             for (int i = 0; i < ROUNDS; i++) {
-                WantedNames wanted = wanted("orders", i + 1);
+                DesiredRecords desired = desired("orders", i + 1);
                 long started = System.nanoTime();
-                known[i] = publish(provider, wanted);
+                cachedNanos[i] = publish(provider, desired);
                 DnsServers.await(
                         "both servers",
-                        () -> provider.readBack(wanted, LIMIT).stream()
-                                .allMatch(reading -> reading.state() == ServerReading.State.MATCHES));
-                shown[i] = System.nanoTime() - started;
-                long asked = System.nanoTime();
-                provider.readBack(wanted, LIMIT);
-                look[i] = System.nanoTime() - asked;
+                        () -> provider.readBack(desired, TIMEOUT).stream()
+                                .allMatch(result -> result.state() == VerificationResult.State.MATCHES));
+                verifiedNanos[i] = System.nanoTime() - started;
+                long readStart = System.nanoTime();
+                provider.readBack(desired, TIMEOUT);
+                readBackNanos[i] = System.nanoTime() - readStart;
             }
-            long[] unknown = new long[ROUNDS];
+            long[] uncachedNanos = new long[ROUNDS];
             for (int i = 0; i < ROUNDS; i++) {
                 // Each time written by the other one first, so that what is remembered is out of date.
                 try (Rfc2136Provider fresh = provider(servers)) {
                     DnsServers.await("the warming-up", fresh::isWarm);
-                    unknown[i] = publish(fresh, wanted("orders", ROUNDS + i + 1));
+                    uncachedNanos[i] = publish(fresh, desired("orders", ROUNDS + i + 1));
                 }
             }
-            print("publish, epoch remembered", known);
-            print("publish, epoch read first", unknown);
-            print("publish until the read-back of both servers matches", shown);
-            print("read-back of both servers alone", look);
+            print("publish, epoch remembered", cachedNanos);
+            print("publish, epoch read first", uncachedNanos);
+            print("publish until the read-back of both servers matches", verifiedNanos);
+            print("read-back of both servers alone", readBackNanos);
         }
     }
 
-    private static long publish(Rfc2136Provider provider, WantedNames wanted) {
+    private static long publish(Rfc2136Provider provider, DesiredRecords desired) {
         long started = System.nanoTime();
-        var outcome = provider.publish(wanted, LIMIT);
-        long took = System.nanoTime() - started;
+        var outcome = provider.publish(desired, TIMEOUT);
+        long elapsedNanos = System.nanoTime() - started;
         assertThat(outcome.result()).as(outcome.detail()).isEqualTo(Result.PUBLISHED);
-        return took;
+        return elapsedNanos;
     }
 
-    private static WantedNames wanted(String group, int epoch) {
-        return new WantedNames(
+    private static DesiredRecords desired(String group, int epoch) {
+        return new DesiredRecords(
                 group,
                 epoch,
                 "_ha-epoch." + group,
@@ -199,11 +199,11 @@ final class PublishLatency {
                                 1)));
     }
 
-    private static void print(String what, long[] nanos) {
+    private static void print(String label, long[] nanos) {
         Arrays.sort(nanos);
         System.out.printf(
                 "%s (n=%d): p50 %.1f ms, p90 %.1f, p99 %.1f, longest %.1f%n",
-                what,
+                label,
                 nanos.length,
                 nanos[nanos.length / 2] / 1e6,
                 nanos[nanos.length * 9 / 10] / 1e6,

@@ -2,8 +2,8 @@ package org.haarbiter.dns.rfc2136;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import org.haarbiter.dns.lab.DnsServers;
-import org.haarbiter.dns.lab.PowerDnsServers;
+import org.haarbiter.dns.testkit.DnsServers;
+import org.haarbiter.dns.testkit.PowerDnsServers;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,17 +31,17 @@ class Rfc2136PowerDnsIT extends Rfc2136ServersContract {
     }
 
     @Override
-    protected String sentence(Trouble trouble) {
-        return switch (trouble) {
+    protected String expectedMessage(Misconfiguration misconfiguration) {
+        return switch (misconfiguration) {
             // PowerDNS doesn't say what is wrong with a key, and answers queries and updates differently.
             case UNKNOWN_KEY, WRONG_SECRET, CLOCK_TEN_MINUTES_BEHIND ->
                 "(NOTAUTH|REFUSED), unsigned: check key name k[19]\\., its secret and algorithm \\(hmac-sha256\\), the clocks";
-            case KEY_WITHOUT_RIGHTS ->
+            case UNAUTHORIZED_KEY ->
                 "REFUSED to key k2\\.: allow it .* of db\\.test\\. .*PowerDNS: TSIG-ALLOW-DNSUPDATE";
             case ZONE_WITHOUT_UPDATES -> "REFUSED to key k1\\.: allow it .* of closed\\.test\\.";
             case ZONE_NOT_SERVED ->
                 "REFUSED to key k1\\.: allow it .* of other\\.test\\. .*see that this is the zone's primary";
-            case SENT_TO_A_SECONDARY -> "REFUSED to key k1\\.: .*see that this is the zone's primary, not a secondary";
+            case SENT_TO_SECONDARY -> "REFUSED to key k1\\.: .*see that this is the zone's primary, not a secondary";
         };
     }
 }

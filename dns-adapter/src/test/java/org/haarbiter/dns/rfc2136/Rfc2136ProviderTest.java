@@ -15,15 +15,15 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 import javax.crypto.spec.SecretKeySpec;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.WantedNames.AddressName;
+import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.rfc2136.FakeDnsServer.Request;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -48,10 +48,10 @@ class Rfc2136ProviderTest {
 
     private static final String SECRET = "c2VjcmV0IG9mIHRoZSB0ZXN0cyBvbmx5IQ==";
     /** Where no answer that counts comes. */
-    private static final Duration SILENCE = Duration.ofMillis(900);
+    private static final Duration SHORT_TIMEOUT = Duration.ofMillis(900);
 
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
-    private static final WantedNames WANTED = new WantedNames(
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final DesiredRecords DESIRED = new DesiredRecords(
             "orders", 5, "_ha-epoch.orders", List.of(new AddressName("orders-rw", List.of("10.0.0.2"), 1)));
 
     /** A zone of records, changed by tests, which answers queries properly. */
@@ -71,7 +71,7 @@ class Rfc2136ProviderTest {
         return Name.fromConstantString(relative + ".db.test.");
     }
 
-    private void holdEpoch(String text) {
+    private void setEpoch(String text) {
         synchronized (zone) {
             zone.clear();
             zone.add(new TXTRecord(name("_ha-epoch.orders"), DClass.IN, 1, text));
@@ -130,56 +130,56 @@ class Rfc2136ProviderTest {
         });
     }
 
-    private static Rfc2136Provider provider(Endpoint endpoint) {
+    private static Rfc2136Provider provider(HostPort endpoint) {
         return new Rfc2136Provider(
                 new Rfc2136Settings("db.test", endpoint, List.of(endpoint), "k1", "hmac-sha256", SECRET, 1));
     }
 
     private static PublishOutcome publish(FakeDnsServer server) {
-        return publish(server, PATIENCE);
+        return publish(server, TIMEOUT);
     }
 
-    private static PublishOutcome publish(FakeDnsServer server, Duration limit) {
+    private static PublishOutcome publish(FakeDnsServer server, Duration timeout) {
         try (Rfc2136Provider provider = provider(server.endpoint())) {
-            return provider.publish(WANTED, limit);
+            return provider.publish(DESIRED, timeout);
         }
     }
 
     @Test
-    void unsignedNoerrorIsNotBelieved() throws IOException {
-        holdEpoch("4");
+    void unsignedNoerrorIsNotTrusted() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server =
                 server(request -> List.of(replyTo(request, Rcode.NOERROR).toWire()))) {
-            PublishOutcome outcome = publish(server, SILENCE);
+            PublishOutcome outcome = publish(server, SHORT_TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("NOERROR without a valid signature");
         }
     }
 
     @Test
-    void noerrorSignedWithAnotherSecretIsNotBelieved() throws IOException {
-        holdEpoch("4");
+    void noerrorSignedWithWrongSecretIsNotTrusted() throws IOException {
+        setEpoch("4");
         TSIG forged = key("YW5vdGhlciBzZWNyZXQsIGFsc28gZm9yIHRlc3Rz");
         try (FakeDnsServer server =
                 server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, forged)))) {
-            assertThat(publish(server, SILENCE).result()).isEqualTo(Result.UNKNOWN);
+            assertThat(publish(server, SHORT_TIMEOUT).result()).isEqualTo(Result.UNKNOWN);
         }
     }
 
     @Test
-    void unsignedPrerequisiteFailureIsNotBelieved() throws IOException {
-        holdEpoch("4");
+    void unsignedPrerequisiteFailureIsNotTrusted() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server =
                 server(request -> List.of(replyTo(request, Rcode.NXRRSET).toWire()))) {
-            PublishOutcome outcome = publish(server, SILENCE);
+            PublishOutcome outcome = publish(server, SHORT_TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("NXRRSET without a valid signature");
         }
     }
 
     @Test
-    void forgedAnswerDoesNotShutOutTheTrueOne() throws IOException {
-        holdEpoch("4");
+    void forgedReplyDoesNotMaskGenuineReply() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = server(request -> List.of(
                 new byte[] {1, 2, 3},
                 replyTo(request, Rcode.NOERROR).toWire(),
@@ -190,14 +190,14 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void unsignedNewerEpochIsNotBelieved() throws IOException {
+    void unsignedNewerEpochIsNotTrusted() throws IOException {
         try (FakeDnsServer server = new FakeDnsServer(request -> {
             Message reply = replyTo(request, Rcode.NOERROR);
             reply.getHeader().setFlag(Flags.AA);
             reply.addRecord(new TXTRecord(name("_ha-epoch.orders"), DClass.IN, 1, "99"), Section.ANSWER);
             return List.of(reply.toWire());
         })) {
-            PublishOutcome outcome = publish(server, SILENCE);
+            PublishOutcome outcome = publish(server, SHORT_TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("without a valid signature");
             assertThat(server.updates()).isEmpty();
@@ -205,14 +205,14 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void silenceEndsAtTheLimit() throws IOException {
+    void timesOutIfServerDoesNotRespond() throws IOException {
         try (FakeDnsServer server = new FakeDnsServer(request -> List.of())) {
-            assertInTime(server);
+            assertTimesOut(server);
         }
     }
 
     @Test
-    void garbageIsSilence() throws IOException {
+    void malformedRepliesAreIgnored() throws IOException {
         byte[] pointerLoop = new byte[20];
         pointerLoop[2] = (byte) 0x80;
         pointerLoop[5] = 1;
@@ -224,82 +224,83 @@ class Rfc2136ProviderTest {
             broken[1] = request.wire()[1];
             return List.of(new byte[0], new byte[] {7}, request.wire(), broken);
         })) {
-            assertInTime(server);
+            assertTimesOut(server);
         }
     }
 
-    private static void assertInTime(FakeDnsServer server) {
+    private static void assertTimesOut(FakeDnsServer server) {
         long started = System.nanoTime();
-        PublishOutcome outcome = assertTimeoutPreemptively(Duration.ofSeconds(30), () -> publish(server, SILENCE));
-        Duration took = Duration.ofNanos(System.nanoTime() - started);
+        PublishOutcome outcome =
+                assertTimeoutPreemptively(Duration.ofSeconds(30), () -> publish(server, SHORT_TIMEOUT));
+        Duration elapsed = Duration.ofNanos(System.nanoTime() - started);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
         assertThat(outcome.detail()).contains(server.endpoint() + ": no answer by UDP");
-        assertThat(took).isGreaterThanOrEqualTo(SILENCE);
+        assertThat(elapsed).isGreaterThanOrEqualTo(SHORT_TIMEOUT);
     }
 
     @Test
-    void closedPortIsToldAtOnce() throws IOException {
-        Endpoint closed;
+    void closedPortFailsFast() throws IOException {
+        HostPort closedPort;
         try (DatagramSocket socket = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
-            closed = new Endpoint("127.0.0.1", socket.getLocalPort());
+            closedPort = new HostPort("127.0.0.1", socket.getLocalPort());
         }
-        try (Rfc2136Provider provider = provider(closed)) {
-            Duration patient = Duration.ofSeconds(30);
+        try (Rfc2136Provider provider = provider(closedPort)) {
+            Duration longTimeout = Duration.ofSeconds(30);
             long started = System.nanoTime();
-            PublishOutcome outcome = provider.publish(WANTED, patient);
+            PublishOutcome outcome = provider.publish(DESIRED, longTimeout);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("nobody listens at UDP port " + closed.port());
-            ServerReading reading = provider.readBack(WANTED, patient).get(0);
-            assertThat(reading.state()).isEqualTo(ServerReading.State.UNREACHABLE);
-            assertThat(reading.server()).isEqualTo(closed.toString());
-            assertThat(Duration.ofNanos(System.nanoTime() - started)).isLessThan(patient.dividedBy(2));
+            assertThat(outcome.detail()).contains("nobody listens at UDP port " + closedPort.port());
+            VerificationResult result = provider.readBack(DESIRED, longTimeout).get(0);
+            assertThat(result.state()).isEqualTo(VerificationResult.State.UNREACHABLE);
+            assertThat(result.server()).isEqualTo(closedPort.toString());
+            assertThat(Duration.ofNanos(System.nanoTime() - started)).isLessThan(longTimeout.dividedBy(2));
         }
     }
 
     @Test
-    void updateWhoseAnswerIsLostIsLookedUpNotRepeated() throws IOException {
-        holdEpoch("4");
+    void lostReplyTriggersReadInsteadOfResend() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = server(request -> {
             apply(request);
             return List.of();
         })) {
-            assertThat(publish(server, PATIENCE.dividedBy(4))).isEqualTo(new PublishOutcome(Result.PUBLISHED, ""));
+            assertThat(publish(server, TIMEOUT.dividedBy(4))).isEqualTo(new PublishOutcome(Result.PUBLISHED, ""));
             assertThat(server.updates()).hasSize(1);
         }
     }
 
     @Test
-    void lostUpdateIsMadeAndSignedAnew() throws IOException {
-        holdEpoch("4");
+    void lostUpdateIsRebuiltAndSignedAgain() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = server(request ->
                 request.tcp() ? List.of(signed(replyTo(request, Rcode.NOERROR), request, key)) : List.of())) {
-            assertThat(publish(server, PATIENCE.dividedBy(4))).isEqualTo(new PublishOutcome(Result.PUBLISHED, ""));
+            assertThat(publish(server, TIMEOUT.dividedBy(4))).isEqualTo(new PublishOutcome(Result.PUBLISHED, ""));
             assertThat(server.updates()).hasSize(2);
-            Set<Integer> numbers = new HashSet<>();
+            Set<Integer> messageIds = new HashSet<>();
             for (Request update : server.updates()) {
-                numbers.add(update.message().getHeader().getID());
+                messageIds.add(update.message().getHeader().getID());
                 assertThat(update.message().getSection(Section.ADDITIONAL))
                         .extracting(Record::getType)
                         .containsExactly(Type.TSIG);
             }
-            assertThat(numbers).hasSize(2);
+            assertThat(messageIds).hasSize(2);
         }
     }
 
     @Test
-    void knownEpochNeedsNoRead() throws IOException {
-        holdEpoch("4");
+    void cachedEpochSkipsRead() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = server(request -> {
                     apply(request);
                     return List.of(signed(replyTo(request, Rcode.NOERROR), request, key));
                 });
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            assertThat(provider.publish(WANTED, PATIENCE).result()).isEqualTo(Result.PUBLISHED);
+            assertThat(provider.publish(DESIRED, TIMEOUT).result()).isEqualTo(Result.PUBLISHED);
             int queries = server.queries().size();
             assertThat(queries).isPositive();
-            WantedNames next = new WantedNames(
+            DesiredRecords next = new DesiredRecords(
                     "orders", 6, "_ha-epoch.orders", List.of(new AddressName("orders-rw", List.of("10.0.0.3"), 1)));
-            assertThat(provider.publish(next, PATIENCE).result()).isEqualTo(Result.PUBLISHED);
+            assertThat(provider.publish(next, TIMEOUT).result()).isEqualTo(Result.PUBLISHED);
             assertThat(server.queries()).hasSize(queries);
             Record prerequisite =
                     server.updates().get(1).message().getSection(Section.PREREQ).get(0);
@@ -309,36 +310,36 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void readBackTeachesTheEpoch() throws IOException {
-        holdEpoch("4");
+    void readBackCachesEpoch() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            provider.readBack(WANTED, PATIENCE);
+            provider.readBack(DESIRED, TIMEOUT);
             int queries = server.queries().size();
-            assertThat(provider.publish(WANTED, PATIENCE).result()).isEqualTo(Result.PUBLISHED);
+            assertThat(provider.publish(DESIRED, TIMEOUT).result()).isEqualTo(Result.PUBLISHED);
             assertThat(server.queries()).hasSize(queries);
         }
     }
 
     @Test
-    void largeUpdateGoesByTcp() throws IOException {
-        holdEpoch("4");
-        List<String> many = new ArrayList<>();
+    void largeUpdateUsesTcp() throws IOException {
+        setEpoch("4");
+        List<String> addresses = new ArrayList<>();
         for (int i = 1; i <= 100; i++) {
-            many.add("10.0.1." + i);
+            addresses.add("10.0.1." + i);
         }
         try (FakeDnsServer server = server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            WantedNames large =
-                    new WantedNames("orders", 5, "_ha-epoch.orders", List.of(new AddressName("orders-ro", many, 1)));
-            assertThat(provider.publish(large, PATIENCE).result()).isEqualTo(Result.PUBLISHED);
+            DesiredRecords large = new DesiredRecords(
+                    "orders", 5, "_ha-epoch.orders", List.of(new AddressName("orders-ro", addresses, 1)));
+            assertThat(provider.publish(large, TIMEOUT).result()).isEqualTo(Result.PUBLISHED);
             assertThat(server.updates()).hasSize(1).allMatch(Request::tcp);
         }
     }
 
     @Test
-    void cutAnswersAreAskedForByTcp() throws IOException {
-        holdEpoch("4");
+    void truncatedReplyIsRetriedOverTcp() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = new FakeDnsServer(request -> {
             if (request.isUpdate()) {
                 return List.of(signed(replyTo(request, Rcode.NOERROR), request, key));
@@ -346,9 +347,9 @@ class Rfc2136ProviderTest {
             if (request.tcp()) {
                 return List.of(answerQuery(request));
             }
-            Message cut = replyTo(request, Rcode.NOERROR);
-            cut.getHeader().setFlag(Flags.TC);
-            return List.of(request.message().getTSIG() == null ? cut.toWire() : signed(cut, request, key));
+            Message truncated = replyTo(request, Rcode.NOERROR);
+            truncated.getHeader().setFlag(Flags.TC);
+            return List.of(request.message().getTSIG() == null ? truncated.toWire() : signed(truncated, request, key));
         })) {
             assertThat(publish(server).result()).isEqualTo(Result.PUBLISHED);
             assertThat(server.queries())
@@ -360,10 +361,10 @@ class Rfc2136ProviderTest {
         }
     }
 
-    private static List<WantedNames> groups(int count, int epoch) {
-        List<WantedNames> groups = new ArrayList<>();
+    private static List<DesiredRecords> groups(int count, int epoch) {
+        List<DesiredRecords> groups = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            groups.add(new WantedNames(
+            groups.add(new DesiredRecords(
                     "g" + i,
                     epoch,
                     "_ha-epoch.g" + i,
@@ -383,11 +384,11 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void severalGroupsAreOneMessageWithTheirEpochs() throws IOException {
+    void batchIsOneMessageWithEpochPrerequisites() throws IOException {
         try (FakeDnsServer server = server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            assertThat(provider.publish(groups(4, 1), PATIENCE)).containsOnly(new PublishOutcome(Result.PUBLISHED, ""));
-            assertThat(provider.publish(groups(4, 2), PATIENCE)).containsOnly(new PublishOutcome(Result.PUBLISHED, ""));
+            assertThat(provider.publish(groups(4, 1), TIMEOUT)).containsOnly(new PublishOutcome(Result.PUBLISHED, ""));
+            assertThat(provider.publish(groups(4, 2), TIMEOUT)).containsOnly(new PublishOutcome(Result.PUBLISHED, ""));
 
             assertThat(server.updates()).hasSize(2);
             assertThat(server.updates().get(1).tcp()).isFalse();
@@ -398,7 +399,7 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void oneThousandNamesAreTwoMessages() throws IOException {
+    void thousandNamesFitInTwoMessages() throws IOException {
         try (FakeDnsServer server = server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
             assertThat(provider.publish(groups(500, 1), Duration.ofSeconds(20)))
@@ -412,7 +413,7 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void refusedGroupIsFoundByHalving() throws IOException {
+    void rejectedGroupIsIsolatedByBisection() throws IOException {
         try (FakeDnsServer server = server(request -> List.of(signed(
                         replyTo(request, groupsOf(request).contains("g37") ? Rcode.REFUSED : Rcode.NOERROR),
                         request,
@@ -427,7 +428,7 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void troubleWithTheKeyConcernsAllGroups() throws IOException {
+    void keyErrorFailsWholeBatch() throws IOException {
         try (FakeDnsServer server = server(
                         request -> List.of(replyTo(request, Rcode.REFUSED).toWire()));
                 Rfc2136Provider provider = provider(server.endpoint())) {
@@ -440,15 +441,16 @@ class Rfc2136ProviderTest {
 
     /** As where a leader that was replaced wakes up: of one group it doesn't know yet that another has switched it. */
     @Test
-    void staleGroupIsFoundByItsEpochAndTheOthersGoOn() throws IOException {
+    void staleGroupDoesNotBlockOtherGroups() throws IOException {
         try (FakeDnsServer server = server(request -> {
-                    boolean holds = request.message().getSection(Section.PREREQ).stream()
+                    boolean prerequisitesMet = request.message().getSection(Section.PREREQ).stream()
                             .noneMatch(record -> record.getName().equals(name("_ha-epoch.g5"))
                                     && record.rdataToString().equals("1"));
-                    if (!holds) {
+                    if (!prerequisitesMet) {
                         zone.add(new TXTRecord(name("_ha-epoch.g5"), DClass.IN, 1, "9"));
                     }
-                    return List.of(signed(replyTo(request, holds ? Rcode.NOERROR : Rcode.NXRRSET), request, key));
+                    return List.of(
+                            signed(replyTo(request, prerequisitesMet ? Rcode.NOERROR : Rcode.NXRRSET), request, key));
                 });
                 Rfc2136Provider provider = provider(server.endpoint())) {
             provider.publish(groups(20, 1), Duration.ofSeconds(20));
@@ -463,19 +465,19 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void whereALargeMessageIsNotAnsweredTheNextIsSmaller() throws IOException {
+    void messageSizeShrinksAfterTimeout() throws IOException {
         try (FakeDnsServer server = server(request -> request.wire().length > 20_000
                         ? List.of()
                         : List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            assertThat(provider.publish(groups(400, 1), SILENCE))
+            assertThat(provider.publish(groups(400, 1), SHORT_TIMEOUT))
                     .extracting(PublishOutcome::result)
                     .containsOnly(Result.UNKNOWN);
             // One as large would get no answer again.
             assertThat(provider.publish(groups(400, 1), Duration.ofSeconds(60)))
                     .containsOnly(new PublishOutcome(Result.PUBLISHED, ""));
             // and grows again
-            assertThat(provider.publish(groups(400, 2), SILENCE))
+            assertThat(provider.publish(groups(400, 2), SHORT_TIMEOUT))
                     .extracting(PublishOutcome::result)
                     .contains(Result.UNKNOWN);
         }
@@ -483,28 +485,28 @@ class Rfc2136ProviderTest {
 
     /** A third of a large update's work on BIND; and what else stands there is deleted all the same. */
     @Test
-    void whatIsntThereIsntDeleted() throws IOException {
-        holdEpoch("4");
+    void absentRecordSetsAreNotDeleted() throws IOException {
+        setEpoch("4");
         zone.add(new AAAARecord(name("orders-rw"), DClass.IN, 1, InetAddress.getByName("fd00::1")));
         try (FakeDnsServer server = server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            provider.publish(WANTED, PATIENCE);
+            provider.publish(DESIRED, TIMEOUT);
             provider.publish(
-                    new WantedNames(
+                    new DesiredRecords(
                             "orders",
                             6,
                             "_ha-epoch.orders",
                             List.of(new AddressName("orders-rw", List.of("10.0.0.3"), 1))),
-                    PATIENCE);
+                    TIMEOUT);
             assertThat(server.updates())
-                    .extracting(Rfc2136ProviderTest::deleted)
+                    .extracting(Rfc2136ProviderTest::deletedRecords)
                     .containsExactly(
                             List.of("orders-rw AAAA", "_ha-epoch.orders TXT"),
                             List.of("orders-rw A", "_ha-epoch.orders TXT"));
         }
     }
 
-    private static List<String> deleted(Request update) {
+    private static List<String> deletedRecords(Request update) {
         return update.message().getSection(Section.UPDATE).stream()
                 .filter(record -> record.getDClass() == DClass.ANY)
                 .map(record -> record.getName().relativize(Name.fromConstantString("db.test.")) + " "
@@ -514,61 +516,61 @@ class Rfc2136ProviderTest {
 
     /** Two groups that claim one name: as one message the second would delete what the first added. */
     @Test
-    void groupsWithTheSameNameDontShareAMessage() throws IOException {
-        WantedNames other = new WantedNames(
+    void groupsSharingNameUseSeparateMessages() throws IOException {
+        DesiredRecords other = new DesiredRecords(
                 "other", 5, "_ha-epoch.other", List.of(new AddressName("orders-rw", List.of("10.0.0.9"), 1)));
         try (FakeDnsServer server = server(request -> List.of(signed(replyTo(request, Rcode.NOERROR), request, key)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            provider.publish(List.of(WANTED, other), PATIENCE);
+            provider.publish(List.of(DESIRED, other), TIMEOUT);
             assertThat(server.updates()).hasSize(2);
         }
     }
 
     @Test
-    void theAnswersOfManyQueriesMayComeInAnyOrderAndTheConnectionMayEnd() throws IOException {
-        List<byte[]> kept = new ArrayList<>();
-        FakeDnsServer.Limits limits = new FakeDnsServer.Limits();
+    void toleratesReorderedRepliesAndClosedConnection() throws IOException {
+        List<byte[]> buffered = new ArrayList<>();
+        FakeDnsServer.TcpOptions tcpOptions = new FakeDnsServer.TcpOptions();
         try (FakeDnsServer server = new FakeDnsServer(
                         request -> {
-                            byte[] answer = answerQuery(request);
+                            byte[] response = answerQuery(request);
                             if (!request.tcp()) {
-                                return List.of(answer);
+                                return List.of(response);
                             }
-                            synchronized (kept) {
-                                kept.add(0, answer);
-                                if (kept.size() < 5) {
+                            synchronized (buffered) {
+                                buffered.add(0, response);
+                                if (buffered.size() < 5) {
                                     return List.of();
                                 }
-                                List<byte[]> reversed = List.copyOf(kept);
-                                kept.clear();
+                                List<byte[]> reversed = List.copyOf(buffered);
+                                buffered.clear();
                                 return reversed;
                             }
                         },
-                        limits);
+                        tcpOptions);
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            limits.messagesOfAConnection = 35;
-            for (WantedNames group : groups(20, 1)) {
+            tcpOptions.maxMessagesPerConnection = 35;
+            for (DesiredRecords group : groups(20, 1)) {
                 zone.add(new TXTRecord(name(group.epochName()), DClass.IN, 1, "7"));
             }
             assertThat(provider.readBack(groups(20, 1), Duration.ofSeconds(20)))
                     .hasSize(20)
-                    .allSatisfy(readings -> assertThat(readings.get(0).detail()).contains("7 (must be 1)"));
+                    .allSatisfy(results -> assertThat(results.get(0).detail()).contains("7 (must be 1)"));
             assertThat(server.connections()).isGreaterThan(1);
         }
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void whereTcpIsShutOrDeafManyQueriesGoByUdp(boolean shut) throws IOException {
-        FakeDnsServer.Limits limits = new FakeDnsServer.Limits();
-        limits.withoutTcp = shut;
-        limits.deafByTcp = !shut;
-        try (FakeDnsServer server = new FakeDnsServer(request -> List.of(answerQuery(request)), limits);
+    void largeReadFallsBackToUdpIfTcpIsUnavailable(boolean tcpDisabled) throws IOException {
+        FakeDnsServer.TcpOptions tcpOptions = new FakeDnsServer.TcpOptions();
+        tcpOptions.tcpDisabled = tcpDisabled;
+        tcpOptions.tcpUnresponsive = !tcpDisabled;
+        try (FakeDnsServer server = new FakeDnsServer(request -> List.of(answerQuery(request)), tcpOptions);
                 Rfc2136Provider provider = provider(server.endpoint())) {
             assertThat(provider.readBack(groups(50, 1), Duration.ofSeconds(4)))
-                    .extracting(readings -> readings.get(0).state())
+                    .extracting(results -> results.get(0).state())
                     .hasSize(50)
-                    .containsOnly(ServerReading.State.DIFFERS);
+                    .containsOnly(VerificationResult.State.DIFFERS);
         }
     }
 
@@ -586,8 +588,8 @@ class Rfc2136ProviderTest {
                 "2  | true  | UNKNOWN | full disk",
                 "11 | true  | REFUSED | no usual answer",
             })
-    void refusalSaysWhatToDo(int rcode, boolean isSigned, Result result, String words) throws IOException {
-        holdEpoch("4");
+    void rejectionIncludesRemedy(int rcode, boolean isSigned, Result result, String expectedText) throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = server(request -> List.of(
                 isSigned
                         ? signed(replyTo(request, rcode), request, key)
@@ -597,15 +599,15 @@ class Rfc2136ProviderTest {
             assertThat(outcome.detail())
                     .startsWith(server.endpoint().toString())
                     .contains(Rcode.string(rcode))
-                    .contains(words);
+                    .contains(expectedText);
             assertThat(server.updates()).hasSize(1);
         }
     }
 
     @ParameterizedTest
     @CsvSource({"soon", "''", "-1", "99999999999999999999", "9999999999999999999"})
-    void somebodyElsesTextAtTheEpochNameStopsTheUpdate(String text) throws IOException {
-        holdEpoch(text);
+    void invalidEpochTextBlocksUpdate(String text) throws IOException {
+        setEpoch(text);
         try (FakeDnsServer server = server(request -> List.of())) {
             PublishOutcome outcome = publish(server);
             assertThat(outcome.result()).isEqualTo(Result.REFUSED);
@@ -618,8 +620,8 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void twoEpochsStopTheUpdate() throws IOException {
-        holdEpoch("3");
+    void duplicateEpochRecordsBlockUpdate() throws IOException {
+        setEpoch("3");
         zone.add(new TXTRecord(name("_ha-epoch.orders"), DClass.IN, 1, "4"));
         try (FakeDnsServer server = server(request -> List.of())) {
             PublishOutcome outcome = publish(server);
@@ -638,43 +640,43 @@ class Rfc2136ProviderTest {
                 "orders.elsewhere.| 10.0.0.1    | must be a name below db.test.",
                 "a..b             | 10.0.0.1    | must be a domain name",
             })
-    void whatCannotStandInAZoneIsRefused(String wantedName, String address, String words) throws IOException {
+    void invalidNameOrAddressIsRejected(String desiredName, String address, String expectedText) throws IOException {
         try (FakeDnsServer server = server(request -> List.of());
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            WantedNames wrong = new WantedNames(
-                    "orders", 5, "_ha-epoch.orders", List.of(new AddressName(wantedName, List.of(address), 1)));
-            PublishOutcome outcome = provider.publish(wrong, PATIENCE);
+            DesiredRecords invalid = new DesiredRecords(
+                    "orders", 5, "_ha-epoch.orders", List.of(new AddressName(desiredName, List.of(address), 1)));
+            PublishOutcome outcome = provider.publish(invalid, TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.REFUSED);
-            assertThat(outcome.detail()).contains(words);
-            assertThat(provider.readBack(wrong, PATIENCE).get(0).state()).isEqualTo(ServerReading.State.DIFFERS);
+            assertThat(outcome.detail()).contains(expectedText);
+            assertThat(provider.readBack(invalid, TIMEOUT).get(0).state()).isEqualTo(VerificationResult.State.DIFFERS);
             assertThat(server.updates()).isEmpty();
         }
     }
 
     @Test
-    void readBackIsNotTakenFromAResolver() throws IOException {
-        holdEpoch("5");
+    void readBackRejectsNonAuthoritativeReply() throws IOException {
+        setEpoch("5");
         try (FakeDnsServer server = new FakeDnsServer(request -> {
                     Message reply = replyTo(request, Rcode.NOERROR);
                     reply.getHeader().setFlag(Flags.RA);
                     return List.of(reply.toWire());
                 });
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            ServerReading reading = provider.readBack(WANTED, PATIENCE).get(0);
-            assertThat(reading.state()).isEqualTo(ServerReading.State.UNREACHABLE);
-            assertThat(reading.detail()).contains("without authority");
+            VerificationResult result = provider.readBack(DESIRED, TIMEOUT).get(0);
+            assertThat(result.state()).isEqualTo(VerificationResult.State.UNREACHABLE);
+            assertThat(result.detail()).contains("without authority");
         }
     }
 
     @Test
-    void readBackAsksNoRecursionAndNamesACname() throws IOException {
-        holdEpoch("5");
+    void readBackDisablesRecursionAndReportsCname() throws IOException {
+        setEpoch("5");
         zone.add(new CNAMERecord(name("orders-rw"), DClass.IN, 1, name("elsewhere")));
         try (FakeDnsServer server = server(request -> List.of());
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            ServerReading reading = provider.readBack(WANTED, PATIENCE).get(0);
-            assertThat(reading.state()).isEqualTo(ServerReading.State.DIFFERS);
-            assertThat(reading.detail()).contains("orders-rw.db.test.: CNAME elsewhere.db.test. (must be address");
+            VerificationResult result = provider.readBack(DESIRED, TIMEOUT).get(0);
+            assertThat(result.state()).isEqualTo(VerificationResult.State.DIFFERS);
+            assertThat(result.detail()).contains("orders-rw.db.test.: CNAME elsewhere.db.test. (must be address");
             assertThat(server.queries())
                     .hasSize(3)
                     .noneMatch(query -> query.message().getHeader().getFlag(Flags.RD));
@@ -682,45 +684,45 @@ class Rfc2136ProviderTest {
     }
 
     @Test
-    void longNegativeTtlIsWarnedOf() throws IOException {
+    void warnsAboutHighNegativeTtl() throws IOException {
         Name origin = Name.fromConstantString("db.test.");
         zone.add(new SOARecord(origin, DClass.IN, 3600, origin, origin, 1, 60, 60, 3600, 300));
         try (FakeDnsServer server = server(request -> List.of());
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            assertThat(provider.warnings(WANTED, PATIENCE))
+            assertThat(provider.warnings(DESIRED, TIMEOUT))
                     .singleElement()
                     .returns(ProblemCode.DNS_NEGATIVE_TTL_HIGH, Problem::code)
                     .asString()
                     .contains("zone db.test.", "300 s");
             zone.clear();
             zone.add(new SOARecord(origin, DClass.IN, 3600, origin, origin, 1, 60, 60, 3600, 2));
-            assertThat(provider.warnings(WANTED, PATIENCE)).isEmpty();
+            assertThat(provider.warnings(DESIRED, TIMEOUT)).isEmpty();
         }
     }
 
     @Test
-    void serverThatIgnoresPrerequisitesIsWarnedOf() throws IOException {
-        holdEpoch("4");
+    void warnsIfServerIgnoresPrerequisites() throws IOException {
+        setEpoch("4");
         try (FakeDnsServer server = new FakeDnsServer(request -> List.of(
                         request.isUpdate()
                                 ? signed(replyTo(request, Rcode.NOERROR), request, key)
                                 : answerQuery(request)));
                 Rfc2136Provider provider = provider(server.endpoint())) {
-            assertThat(provider.warnings(WANTED, PATIENCE))
+            assertThat(provider.warnings(DESIRED, TIMEOUT))
                     .singleElement()
                     .returns(ProblemCode.DNS_PREREQUISITES_IGNORED, Problem::code);
         }
     }
 
     @Test
-    void closedItAsksNobody() throws IOException {
+    void closedProviderSendsNothing() throws IOException {
         try (FakeDnsServer server = server(request -> List.of())) {
             Rfc2136Provider provider = provider(server.endpoint());
             provider.close();
-            assertThat(provider.publish(WANTED, PATIENCE).result()).isEqualTo(Result.UNKNOWN);
-            assertThat(provider.readBack(WANTED, PATIENCE))
-                    .extracting(ServerReading::state)
-                    .containsExactly(ServerReading.State.UNREACHABLE);
+            assertThat(provider.publish(DESIRED, TIMEOUT).result()).isEqualTo(Result.UNKNOWN);
+            assertThat(provider.readBack(DESIRED, TIMEOUT))
+                    .extracting(VerificationResult::state)
+                    .containsExactly(VerificationResult.State.UNREACHABLE);
             assertThat(server.updates()).isEmpty();
             assertThat(server.queries()).isEmpty();
         }

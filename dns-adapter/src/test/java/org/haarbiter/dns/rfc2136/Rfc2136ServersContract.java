@@ -1,23 +1,23 @@
 package org.haarbiter.dns.rfc2136;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.haarbiter.dns.lab.DnsServers.SECRET;
-import static org.haarbiter.dns.lab.DnsServers.SECRET_WITHOUT_RIGHTS;
-import static org.haarbiter.dns.lab.DnsServers.ZONE;
+import static org.haarbiter.dns.testkit.DnsServers.SECRET;
+import static org.haarbiter.dns.testkit.DnsServers.UNAUTHORIZED_SECRET;
+import static org.haarbiter.dns.testkit.DnsServers.ZONE;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsProviderContract;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading.State;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.lab.DnsServers;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.dns.VerificationResult.State;
+import org.haarbiter.dns.testkit.DnsServers;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -30,13 +30,13 @@ import org.junit.jupiter.params.provider.EnumSource;
 abstract class Rfc2136ServersContract extends DnsProviderContract {
 
     /** What an operator may have got wrong. */
-    enum Trouble {
+    enum Misconfiguration {
         UNKNOWN_KEY,
         WRONG_SECRET,
-        KEY_WITHOUT_RIGHTS,
+        UNAUTHORIZED_KEY,
         ZONE_WITHOUT_UPDATES,
         ZONE_NOT_SERVED,
-        SENT_TO_A_SECONDARY,
+        SENT_TO_SECONDARY,
         CLOCK_TEN_MINUTES_BEHIND
     }
 
@@ -46,7 +46,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
     protected abstract DnsServers servers();
 
     /** A regular expression of what the operator is told on this server. */
-    protected abstract String sentence(Trouble trouble);
+    protected abstract String expectedMessage(Misconfiguration misconfiguration);
 
     @BeforeEach
     void open() {
@@ -60,13 +60,13 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
         second.close();
     }
 
-    protected Rfc2136Settings settings(Endpoint... authoritative) {
+    protected Rfc2136Settings settings(HostPort... authoritative) {
         return settings(ZONE, servers().primary(), "k1", SECRET, List.of(authoritative));
     }
 
     private static Rfc2136Settings settings(
-            String zone, Endpoint updated, String keyName, String secret, List<Endpoint> authoritative) {
-        return new Rfc2136Settings(zone, updated, authoritative, keyName, "hmac-sha256", secret, 1);
+            String zone, HostPort updateServer, String keyName, String secret, List<HostPort> authoritative) {
+        return new Rfc2136Settings(zone, updateServer, authoritative, keyName, "hmac-sha256", secret, 1);
     }
 
     @Override
@@ -75,7 +75,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
     }
 
     @Override
-    protected DnsProvider another() {
+    protected DnsProvider secondProvider() {
         return second;
     }
 
@@ -86,29 +86,28 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
 
     @Override
     protected List<String> epochTexts(String epochName) {
-        return DnsServers.texts(servers().primary(), epochName);
+        return DnsServers.txtValues(servers().primary(), epochName);
     }
 
     @Override
-    protected long changes() {
+    protected long changeCount() {
         return DnsServers.serial(servers().primary());
     }
 
-    private Rfc2136Provider in(Trouble trouble) {
-        Endpoint primary = servers().primary();
-        Endpoint secondary = servers().secondary();
-        return switch (trouble) {
+    private Rfc2136Provider providerWith(Misconfiguration misconfiguration) {
+        HostPort primary = servers().primary();
+        HostPort secondary = servers().secondary();
+        return switch (misconfiguration) {
             case UNKNOWN_KEY -> new Rfc2136Provider(settings(ZONE, primary, "k9", SECRET, List.of(primary)));
             case WRONG_SECRET ->
-                new Rfc2136Provider(settings(ZONE, primary, "k1", SECRET_WITHOUT_RIGHTS, List.of(primary)));
-            case KEY_WITHOUT_RIGHTS ->
-                new Rfc2136Provider(settings(ZONE, primary, "k2", SECRET_WITHOUT_RIGHTS, List.of(primary)));
+                new Rfc2136Provider(settings(ZONE, primary, "k1", UNAUTHORIZED_SECRET, List.of(primary)));
+            case UNAUTHORIZED_KEY ->
+                new Rfc2136Provider(settings(ZONE, primary, "k2", UNAUTHORIZED_SECRET, List.of(primary)));
             case ZONE_WITHOUT_UPDATES ->
                 new Rfc2136Provider(settings("closed.test", primary, "k1", SECRET, List.of(primary)));
             case ZONE_NOT_SERVED ->
                 new Rfc2136Provider(settings("other.test", primary, "k1", SECRET, List.of(primary)));
-            case SENT_TO_A_SECONDARY ->
-                new Rfc2136Provider(settings(ZONE, secondary, "k1", SECRET, List.of(secondary)));
+            case SENT_TO_SECONDARY -> new Rfc2136Provider(settings(ZONE, secondary, "k1", SECRET, List.of(secondary)));
             case CLOCK_TEN_MINUTES_BEHIND ->
                 new Rfc2136Provider(settings(primary), Clock.offset(Clock.systemUTC(), Duration.ofMinutes(-10)));
         };
@@ -116,108 +115,110 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
 
     @ParameterizedTest
     @EnumSource
-    void troubleIsNamedAndChangesNothing(Trouble trouble) {
-        try (Rfc2136Provider provider = in(trouble)) {
-            PublishOutcome outcome = provider.publish(wanted(1, "10.0.0.1"), LIMIT);
-            assertThat(outcome.detail()).containsPattern(sentence(trouble));
+    void misconfigurationIsReportedAndChangesNothing(Misconfiguration misconfiguration) {
+        try (Rfc2136Provider provider = providerWith(misconfiguration)) {
+            PublishOutcome outcome = provider.publish(desired(1, "10.0.0.1"), TIMEOUT);
+            assertThat(outcome.detail()).containsPattern(expectedMessage(misconfiguration));
             assertThat(outcome.result()).isEqualTo(Result.REFUSED);
-            assertThat(lookup(rw())).isEmpty();
+            assertThat(lookup(writeName())).isEmpty();
         }
     }
 
     /** The server sleeps while an update is sent, a newer leader writes, and the old update then arrives. */
     @Test
-    void updateThatArrivesLateChangesNothing() throws IOException {
-        published(first, wanted(1, "10.0.0.1"));
+    void delayedUpdateChangesNothing() throws IOException {
+        assertPublishes(first, desired(1, "10.0.0.1"));
         DnsServers.signal(servers().primaryProcess(), "STOP");
         try {
-            PublishOutcome outcome = first.publish(wanted(2, "10.0.0.2"), Duration.ofMillis(600));
+            PublishOutcome outcome = first.publish(desired(2, "10.0.0.2"), Duration.ofMillis(600));
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
             assertThat(outcome.detail()).contains("no answer by").contains("may yet be applied");
         } finally {
             DnsServers.signal(servers().primaryProcess(), "CONT");
         }
-        published(second, wanted(3, "10.0.0.3"));
+        assertPublishes(second, desired(3, "10.0.0.3"));
 
         // The queue is served in order or not; both ways the newest epoch stands, and asking again says so.
-        assertThat(first.publish(wanted(2, "10.0.0.2"), LIMIT).result()).isEqualTo(Result.NEWER_EPOCH);
-        assertThat(lookup(rw())).containsExactly("10.0.0.3");
+        assertThat(first.publish(desired(2, "10.0.0.2"), TIMEOUT).result()).isEqualTo(Result.NEWER_EPOCH);
+        assertThat(lookup(writeName())).containsExactly("10.0.0.3");
         assertThat(epochTexts(epochName())).containsExactly("3");
     }
 
     /** The same, with nobody else: whether the late one was applied or not, asking again ends well. */
     @Test
-    void askingAgainAfterSilenceEndsWell() throws IOException {
-        published(first, wanted(1, "10.0.0.1"));
+    void retryAfterTimeoutSucceeds() throws IOException {
+        assertPublishes(first, desired(1, "10.0.0.1"));
         DnsServers.signal(servers().primaryProcess(), "STOP");
         try {
-            assertThat(first.publish(wanted(2, "10.0.0.2"), Duration.ofMillis(400))
+            assertThat(first.publish(desired(2, "10.0.0.2"), Duration.ofMillis(400))
                             .result())
                     .isEqualTo(Result.UNKNOWN);
         } finally {
             DnsServers.signal(servers().primaryProcess(), "CONT");
         }
-        published(first, wanted(2, "10.0.0.2"));
-        assertThat(lookup(rw())).containsExactly("10.0.0.2");
+        assertPublishes(first, desired(2, "10.0.0.2"));
+        assertThat(lookup(writeName())).containsExactly("10.0.0.2");
         assertThat(epochTexts(epochName())).containsExactly("2");
     }
 
     /** A stop shorter than the limit is ridden out within one call. */
     @Test
-    void shortStopIsRiddenOut() throws Exception {
-        published(first, wanted(1, "10.0.0.1"));
+    void toleratesShortServerPause() throws Exception {
+        assertPublishes(first, desired(1, "10.0.0.1"));
         DnsServers.signal(servers().primaryProcess(), "STOP");
-        Thread waker = new Thread(() -> {
+        Thread resumer = new Thread(() -> {
             // Once the call looks at the zone, it has given its first try up; until then one datagram waits.
             DnsServers.await("the update", () -> servers().primaryQueueBytes() > 0);
-            long update = servers().primaryQueueBytes();
-            DnsServers.await("the look at the zone", () -> servers().primaryQueueBytes() > update);
+            long queuedBytes = servers().primaryQueueBytes();
+            DnsServers.await("the look at the zone", () -> servers().primaryQueueBytes() > queuedBytes);
             try {
                 DnsServers.signal(servers().primaryProcess(), "CONT");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
         });
-        waker.start();
+        resumer.start();
         try {
-            PublishOutcome outcome = first.publish(wanted(2, "10.0.0.2"), Duration.ofSeconds(6));
+            PublishOutcome outcome = first.publish(desired(2, "10.0.0.2"), Duration.ofSeconds(6));
             assertThat(outcome.result()).as(outcome.detail()).isEqualTo(Result.PUBLISHED);
         } finally {
-            waker.join();
+            resumer.join();
             DnsServers.signal(servers().primaryProcess(), "CONT");
         }
-        assertThat(lookup(rw())).containsExactly("10.0.0.2");
+        assertThat(lookup(writeName())).containsExactly("10.0.0.2");
     }
 
     @Test
-    void theReadBackMatchesOnceTheSecondaryHasIt() {
+    void readBackMatchesAfterSecondaryCatchesUp() {
         try (Rfc2136Provider provider =
                 new Rfc2136Provider(settings(servers().primary(), servers().secondary()))) {
-            for (WantedNames wanted : List.of(wanted(1, "10.0.0.1", "10.0.0.2", "fd00::2"), wanted(2, "10.0.0.2"))) {
-                published(provider, wanted);
+            for (DesiredRecords desired :
+                    List.of(desired(1, "10.0.0.1", "10.0.0.2", "fd00::2"), desired(2, "10.0.0.2"))) {
+                assertPublishes(provider, desired);
                 DnsServers.await(
                         "the secondary",
-                        () -> provider.readBack(wanted, LIMIT).stream()
-                                .allMatch(reading -> reading.state() == State.MATCHES));
-                assertThat(DnsServers.addresses(servers().secondary(), rw()))
-                        .containsExactlyElementsOf(wanted.names().get(0).addresses());
+                        () -> provider.readBack(desired, TIMEOUT).stream()
+                                .allMatch(result -> result.state() == State.MATCHES));
+                assertThat(DnsServers.addresses(servers().secondary(), writeName()))
+                        .containsExactlyElementsOf(desired.names().get(0).addresses());
             }
-            assertThat(DnsServers.addresses(servers().secondary(), ro())).isEmpty();
+            assertThat(DnsServers.addresses(servers().secondary(), readName())).isEmpty();
         }
     }
 
     @Test
-    void theZoneIsTriedWithoutBeingChanged() {
-        long before = changes();
-        assertThat(first.warnings(wanted(1, "10.0.0.1"), LIMIT)).isEmpty();
-        for (Trouble trouble : List.of(Trouble.UNKNOWN_KEY, Trouble.WRONG_SECRET, Trouble.KEY_WITHOUT_RIGHTS)) {
-            try (Rfc2136Provider provider = in(trouble)) {
-                assertThat(provider.warnings(wanted(1, "10.0.0.1"), LIMIT))
+    void warningsCheckDoesNotModifyZone() {
+        long before = changeCount();
+        assertThat(first.warnings(desired(1, "10.0.0.1"), TIMEOUT)).isEmpty();
+        for (Misconfiguration misconfiguration : List.of(
+                Misconfiguration.UNKNOWN_KEY, Misconfiguration.WRONG_SECRET, Misconfiguration.UNAUTHORIZED_KEY)) {
+            try (Rfc2136Provider provider = providerWith(misconfiguration)) {
+                assertThat(provider.warnings(desired(1, "10.0.0.1"), TIMEOUT))
                         .singleElement()
                         .asString()
-                        .containsPattern(sentence(trouble));
+                        .containsPattern(expectedMessage(misconfiguration));
             }
         }
-        assertThat(changes()).isEqualTo(before);
+        assertThat(changeCount()).isEqualTo(before);
     }
 }

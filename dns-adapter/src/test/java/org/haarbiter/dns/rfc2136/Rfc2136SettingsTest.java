@@ -4,15 +4,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.api.Test;
 
 class Rfc2136SettingsTest {
 
-    private static final Endpoint SERVER = new Endpoint("127.0.0.1", 53);
+    private static final HostPort SERVER = new HostPort("127.0.0.1", 53);
 
     @Test
-    void namesGetTheirFinalDot() {
+    void namesAreNormalized() {
         Rfc2136Settings settings =
                 new Rfc2136Settings("DB.example", SERVER, List.of(SERVER), "K1", "HMAC-SHA256", "c2VjcmV0", 1);
         assertThat(settings.zone()).isEqualTo("db.example.");
@@ -21,10 +21,10 @@ class Rfc2136SettingsTest {
     }
 
     @Test
-    void allMistakesAreToldAtOnceAndNeverTheSecret() {
-        Endpoint byName = new Endpoint("ns1.example", 53);
+    void reportsAllErrorsWithoutLeakingSecret() {
+        HostPort withHostName = new HostPort("ns1.example", 53);
         assertThatThrownBy(() -> new Rfc2136Settings(
-                        "a..b", byName, List.of(SERVER, SERVER), "k1", "hmac-md5", "not!base64", -1))
+                        "a..b", withHostName, List.of(SERVER, SERVER), "k1", "hmac-md5", "not!base64", -1))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("zone: 'a..b.'")
                 .hasMessageContaining("update-server: ns1.example (must be an IPv4 or IPv6 address")
@@ -36,13 +36,13 @@ class Rfc2136SettingsTest {
     }
 
     @Test
-    void everyServerMustBeListed() {
+    void emptyServerListIsRejected() {
         assertThatThrownBy(() -> new Rfc2136Settings("db.test", SERVER, List.of(), "k1", "hmac-sha256", "c2VjcmV0", 1))
                 .hasMessageContaining("authoritative-servers: empty");
     }
 
     @Test
-    void theSecretIsNotPrinted() {
+    void toStringOmitsSecret() {
         assertThat(new Rfc2136Settings("db.test", SERVER, List.of(SERVER), "k1", "hmac-sha256", "c2VjcmV0", 1)
                         .toString())
                 .contains("db.test.")

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -25,17 +25,17 @@ class AuthoritativeServerIT {
     @TempDir
     static Path directory;
 
-    private static final Endpoint PRIMARY = Played.freeEndpoint();
+    private static final HostPort PRIMARY = DnsFixtures.freeEndpoint();
     private static AuthoritativeServer server;
     private static List<RealSecondary> secondaries;
-    private static ZoneContents contents = Played.zone(1);
+    private static ZoneContents contents = DnsFixtures.zone(1);
 
     @BeforeAll
     static void start() throws IOException {
-        Endpoint bind = Played.freeEndpoint();
-        Endpoint knot = Played.freeEndpoint();
+        HostPort bind = DnsFixtures.freeEndpoint();
+        HostPort knot = DnsFixtures.freeEndpoint();
         server = new AuthoritativeServer(
-                Played.settings(
+                DnsFixtures.settings(
                         PRIMARY,
                         new DnsServerSettings.Zone(
                                 List.of("k1"),
@@ -43,14 +43,14 @@ class AuthoritativeServerIT {
                                 List.of(
                                         new DnsServerSettings.Secondary(bind, "k1"),
                                         new DnsServerSettings.Secondary(knot, "k1"))),
-                        DnsServerSettings.RateLimit.USUAL,
+                        DnsServerSettings.RateLimit.DEFAULTS,
                         null),
-                () -> new StateAge(0, 0));
+                () -> new Staleness(0, 0));
         server.start();
         server.serve(contents);
         secondaries = List.of(
-                RealSecondary.bind(directory.resolve("bind"), bind, PRIMARY, Played.SECRET),
-                RealSecondary.knot(directory.resolve("knot"), knot, PRIMARY, Played.SECRET));
+                RealSecondary.bind(directory.resolve("bind"), bind, PRIMARY, DnsFixtures.SECRET),
+                RealSecondary.knot(directory.resolve("knot"), knot, PRIMARY, DnsFixtures.SECRET));
         await("both have their first copy", 1);
     }
 
@@ -60,9 +60,10 @@ class AuthoritativeServerIT {
         server.close();
     }
 
-    private static void await(String what, long serial) {
+    private static void await(String description, long serial) {
         try {
-            Played.await(what, () -> secondaries.stream().allMatch(secondary -> secondary.serial() == serial));
+            DnsFixtures.await(
+                    description, () -> secondaries.stream().allMatch(secondary -> secondary.serial() == serial));
         } catch (AssertionError e) {
             StringBuilder logs = new StringBuilder(String.valueOf(e.getMessage()));
             secondaries.forEach(secondary -> logs.append("\n--- ").append(secondary.log()));
@@ -70,47 +71,47 @@ class AuthoritativeServerIT {
         }
     }
 
-    private static Set<String> addresses(Endpoint at, String name, int type) throws IOException {
+    private static Set<String> addresses(HostPort target, String name, int type) throws IOException {
         Set<String> addresses = new TreeSet<>();
-        for (Record record : Played.ask(at, name, type).getSection(Section.ANSWER)) {
+        for (Record record : DnsFixtures.resolve(target, name, type).getSection(Section.ANSWER)) {
             addresses.add(record.getTTL() + " " + record.rdataToString());
         }
         return addresses;
     }
 
     /** The secondaries answer what the server itself does, for every name there is. */
-    private static void sameEverywhere() throws IOException {
+    private static void assertSecondariesMatchPrimary() throws IOException {
         Set<String> names = new TreeSet<>(contents.names().keySet());
         names.add("gone");
         for (String name : names) {
             for (int type : new int[] {Type.A, Type.AAAA, Type.SRV, Type.TXT, Type.CNAME}) {
-                String whole = name + "." + Played.ZONE;
+                String fqdn = name + "." + DnsFixtures.ZONE;
                 if (name.startsWith("loop")) {
                     continue; // how far a loop is followed is each server's own
                 }
                 for (RealSecondary secondary : secondaries) {
-                    assertThat(addresses(secondary.address(), whole, type))
-                            .as("%s %s at %s", whole, Type.string(type), secondary.address())
-                            .isEqualTo(addresses(PRIMARY, whole, type));
+                    assertThat(addresses(secondary.address(), fqdn, type))
+                            .as("%s %s at %s", fqdn, Type.string(type), secondary.address())
+                            .isEqualTo(addresses(PRIMARY, fqdn, type));
                 }
             }
         }
     }
 
     @Test
-    void changesComeAcrossAsChanges() throws IOException {
-        sameEverywhere();
+    void changesAreTransferredIncrementally() throws IOException {
+        assertSecondariesMatchPrimary();
         DnsServerMetrics.Snapshot before = server.metrics();
         for (int i = 0; i < 20; i++) {
             contents = contents.next(contents.serial() + 1)
-                    .put("orders-rw", Played.a(1, "10.5.0." + i))
-                    .put("new-" + i, Played.a(1, "10.6.0." + i))
+                    .put("orders-rw", DnsFixtures.aRecords(1, "10.5.0." + i))
+                    .put("new-" + i, DnsFixtures.aRecords(1, "10.6.0." + i))
                     .remove("new-" + (i - 3))
                     .build();
             assertThat(server.serve(contents).result()).isEqualTo(ServeOutcome.Result.SERVED);
         }
         await("both have the last change", contents.serial());
-        sameEverywhere();
+        assertSecondariesMatchPrimary();
         DnsServerMetrics.Snapshot after = server.metrics();
         assertThat(after.transfers().full())
                 .as("no whole zone was sent again")
@@ -119,7 +120,7 @@ class AuthoritativeServerIT {
                 .isGreaterThanOrEqualTo(2);
         assertThat(after.transfers().failed()).isZero();
         assertThat(after.badSignatures()).isZero();
-        Played.await(
+        DnsFixtures.await(
                 "the server knows that they have it",
                 () -> server.secondaries().stream()
                         .allMatch(state -> state.acknowledgedSerial() == contents.serial()
@@ -127,16 +128,16 @@ class AuthoritativeServerIT {
     }
 
     @Test
-    void withAWrongSecretThereIsNoCopy() throws IOException {
+    void wrongSecretPreventsTransfer() throws IOException {
         long before = server.metrics().badSignatures();
-        try (RealSecondary stranger = RealSecondary.bind(
+        try (RealSecondary unauthenticated = RealSecondary.bind(
                 directory.resolve("stranger"),
-                Played.freeEndpoint(),
+                DnsFixtures.freeEndpoint(),
                 PRIMARY,
                 "d3Jvbmcgc2VjcmV0IG9mIGEgc3RyYW5nZXI=")) {
-            Played.await("its signature is refused", () -> server.metrics().badSignatures() > before);
-            Played.await("it says why", () -> stranger.log().contains("tsig indicates error"));
-            assertThat(stranger.serial()).isEqualTo(-1);
+            DnsFixtures.await("its signature is refused", () -> server.metrics().badSignatures() > before);
+            DnsFixtures.await("it says why", () -> unauthenticated.log().contains("tsig indicates error"));
+            assertThat(unauthenticated.serial()).isEqualTo(-1);
         }
     }
 }

@@ -2,32 +2,33 @@ package org.haarbiter.dns.server;
 
 import java.util.Arrays;
 import java.util.HexFormat;
-import org.haarbiter.fuzz.Fuzz;
+import org.haarbiter.common.fuzz.Fuzz;
 import org.junit.jupiter.api.Test;
 import org.xbill.DNS.WireParseException;
 
 /** The masters' DNS server: whoever reaches its port can send it anything, under any address. */
 class DnsFuzzTest {
     @Test
-    void whateverAClientSendsIsAnsweredOrPassedOver() {
-        Responder responder = MalformedPacketsTest.responder();
-        byte[] out = new byte[Responder.MAX_BYTES];
+    void arbitraryPacketIsAnsweredOrDropped() {
+        QueryResponder responder = MalformedPacketsTest.responder();
+        byte[] out = new byte[QueryResponder.MAX_BYTES];
         Fuzz.run("dns", MalformedPacketsTest.queries(true), 1 << 20, packet -> {
             boolean tcp = packet.length % 2 == 0;
-            int length = responder.respond(packet, packet.length, 0, Network.IPV4_LOW | 1, tcp, out);
+            int length = responder.respond(packet, packet.length, 0, Cidr.IPV4_LOW | 1, tcp, out);
             if (length <= 0) {
-                return length == Responder.LONG_WAY ? "the long way" : "passed over";
+                return length == QueryResponder.SLOW_PATH ? "the long way" : "passed over";
             }
             byte[] response = Arrays.copyOf(out, length);
             try {
-                MalformedPacketsTest.check(packet, response, tcp, HexFormat.of().formatHex(packet));
+                MalformedPacketsTest.assertValidResponse(
+                        packet, response, tcp, HexFormat.of().formatHex(packet));
             } catch (WireParseException e) {
                 // A client's subnet of no family is told again, as RFC 7871 wants it, and dnsjava can't read that.
                 if (!String.valueOf(e.getMessage()).contains("unknown address family")) {
                     throw e;
                 }
             }
-            return (response[3] & 0x0f) == Wire.NOERROR ? "accepted" : "refused";
+            return (response[3] & 0x0f) == WireFormat.NOERROR ? "accepted" : "refused";
         });
     }
 }

@@ -10,9 +10,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.settings.SettingsReader;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsReader;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,13 +26,13 @@ class DnsServerSettingsTest {
         return SettingsReader.file(file).read(root -> DnsServerSettings.read(root.section("dns-server")));
     }
 
-    private void secret(String name, String text) throws IOException {
+    private void writeSecret(String name, String text) throws IOException {
         Path file = Files.writeString(directory.resolve(name), text);
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
     }
 
     @Test
-    void leastThatMustBeTold() throws IOException {
+    void minimalSettingsUseDefaults() throws IOException {
         DnsServerSettings settings = read("""
                 dns-server:
                   listen: [127.0.0.1:5300]
@@ -40,20 +40,20 @@ class DnsServerSettingsTest {
                     db.Example: {}
                 """);
         assertThat(settings)
-                .isEqualTo(DnsServerSettings.usual(new Endpoint("127.0.0.1", 5300), List.of("db.example.")));
+                .isEqualTo(DnsServerSettings.defaults(new HostPort("127.0.0.1", 5300), List.of("db.example.")));
         assertThat(settings.threads()).isEqualTo(1);
         assertThat(settings.rateLimit().responsesPerSecond()).isEqualTo(5_000);
         assertThat(settings.rateLimit().slip()).isEqualTo(2);
         assertThat(settings.tcp().maxConnections()).isEqualTo(1_000);
         assertThat(settings.tcp().maxConnectionsPerClient()).isEqualTo(100);
-        assertThat(settings.tcp().idleMillis()).isEqualTo(10_000);
-        assertThat(settings.clientSubnetFrom()).isEqualTo(DnsServerSettings.EVERYBODY);
+        assertThat(settings.tcp().idleTimeoutMillis()).isEqualTo(10_000);
+        assertThat(settings.clientSubnetFrom()).isEqualTo(DnsServerSettings.ALL_NETWORKS);
     }
 
     @Test
-    void everything() throws IOException {
-        secret("key.yml", "user: K1\npassword: " + Played.SECRET + "\n");
-        secret("cookie", "000102030405060708090A0b0c0d0e0f\n");
+    void readsAllSettings() throws IOException {
+        writeSecret("key.yml", "user: K1\npassword: " + DnsFixtures.SECRET + "\n");
+        writeSecret("cookie", "000102030405060708090A0b0c0d0e0f\n");
         DnsServerSettings settings = read("""
                 dns-server:
                   listen: ["127.0.0.1:5300", "[::1]:5300"]
@@ -82,29 +82,29 @@ class DnsServerSettingsTest {
                   regions-file: regions.txt
                   client-subnet-from: [10.0.0.53]
                 """);
-        assertThat(settings.listen()).containsExactly(new Endpoint("127.0.0.1", 5300), new Endpoint("::1", 5300));
+        assertThat(settings.listen()).containsExactly(new HostPort("127.0.0.1", 5300), new HostPort("::1", 5300));
         assertThat(settings.keys()).containsOnlyKeys("k1.");
         DnsServerSettings.Zone zone = settings.zones().get("db.example.");
         assertThat(zone)
                 .isEqualTo(new DnsServerSettings.Zone(
                         List.of("k1."),
-                        List.of(Network.parse("10.0.0.0/8")),
+                        List.of(Cidr.parse("10.0.0.0/8")),
                         List.of(
-                                new DnsServerSettings.Secondary(new Endpoint("10.0.0.7", 53), "k1."),
-                                new DnsServerSettings.Secondary(new Endpoint("10.0.0.8", 53), ""))));
+                                new DnsServerSettings.Secondary(new HostPort("10.0.0.7", 53), "k1."),
+                                new DnsServerSettings.Secondary(new HostPort("10.0.0.8", 53), ""))));
         assertThat(settings.rateLimit().exempt()).hasSize(2);
         assertThat(settings.regionsFile()).isEqualTo(directory.resolve("regions.txt"));
-        assertThat(settings.clientSubnetFrom()).containsExactly(Network.parse("10.0.0.53/32"));
-        assertThat(settings.toString()).contains("k1. (hmac-sha512)").doesNotContain(Played.SECRET, "0001020304");
-        assertThat(settings.keys().toString()).doesNotContain(Played.SECRET);
+        assertThat(settings.clientSubnetFrom()).containsExactly(Cidr.parse("10.0.0.53/32"));
+        assertThat(settings.toString()).contains("k1. (hmac-sha512)").doesNotContain(DnsFixtures.SECRET, "0001020304");
+        assertThat(settings.keys().toString()).doesNotContain(DnsFixtures.SECRET);
     }
 
     @Test
-    void everyMistakeAtOnce() throws IOException {
-        secret("key.yml", "user: k1\npassword: not!base64\n");
+    void reportsAllErrorsAtOnce() throws IOException {
+        writeSecret("key.yml", "user: k1\npassword: not!base64\n");
         Files.writeString(directory.resolve("open.yml"), "user: k2\npassword: AAAA\n");
         Files.setPosixFilePermissions(directory.resolve("open.yml"), PosixFilePermissions.fromString("rw-r--r--"));
-        secret("cookie", "short");
+        writeSecret("cookie", "short");
         assertThatThrownBy(() -> read("""
                 dns-server:
                   listen: [0.0.0.0:53]
@@ -143,7 +143,7 @@ class DnsServerSettingsTest {
     }
 
     @Test
-    void whatARecordWontBear() {
+    void constructorRejectsInvalidValues() {
         assertThatThrownBy(() -> new DnsServerSettings(
                         List.of(),
                         1,
@@ -170,11 +170,11 @@ class DnsServerSettingsTest {
                         "regions: 'a b'",
                         "regions-file: missing")
                 .hasMessageNotContaining("xyz");
-        assertThatThrownBy(() -> new SigningKey("a..b", "hmac-md5", "?"))
+        assertThatThrownBy(() -> new TsigKey("a..b", "hmac-md5", "?"))
                 .hasMessageContainingAll("key name: 'a..b.'", "algorithm: hmac-md5", "secret: (not base64");
         assertThat(new DnsServerSettings.Zone(List.of("K1"), List.of(), List.of()).transferKeys())
                 .containsExactly("k1.");
-        assertThat(Map.of("k", new SigningKey("k", "HMAC-SHA256", "AAAA")).toString())
+        assertThat(Map.of("k", new TsigKey("k", "HMAC-SHA256", "AAAA")).toString())
                 .doesNotContain("AAAA");
     }
 }

@@ -12,7 +12,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -35,14 +35,14 @@ import org.xbill.DNS.Type;
 /** Queries with bytes changed, cut, doubled and mixed by chance. A failure tells the packet. */
 class MalformedPacketsTest {
 
-    private static final TSIG KEY = LongWay.tsig(new SigningKey("k1", "hmac-sha256", Played.SECRET));
+    private static final TSIG KEY = TransferHandler.tsig(new TsigKey("k1", "hmac-sha256", DnsFixtures.SECRET));
 
     static List<byte[]> queries(boolean signed) {
         List<byte[]> queries = new ArrayList<>();
         for (String name :
                 List.of("orders-rw", "orders-ro", "twice", "missing", "x.wild", "text", "loop-a", "_ha-state")) {
             for (int type : new int[] {Type.A, Type.TXT, Type.ANY, Type.SOA}) {
-                Message query = Played.query(name + "." + Played.ZONE, type);
+                Message query = DnsFixtures.newQuery(name + "." + DnsFixtures.ZONE, type);
                 queries.add(query.toWire());
                 query.addRecord(
                         new OPTRecord(
@@ -62,7 +62,7 @@ class MalformedPacketsTest {
                 }
             }
         }
-        Name zone = Name.fromConstantString(Played.ZONE);
+        Name zone = Name.fromConstantString(DnsFixtures.ZONE);
         Message transfer = Message.newQuery(Record.newRecord(zone, Type.IXFR, DClass.IN));
         transfer.addRecord(new SOARecord(zone, DClass.IN, 0, zone, zone, 1, 1, 1, 1, 1), Section.AUTHORITY);
         queries.add(transfer.toWire());
@@ -71,15 +71,15 @@ class MalformedPacketsTest {
         return queries;
     }
 
-    private static byte[] mutated(List<byte[]> queries, Random random) {
+    private static byte[] mutate(List<byte[]> queries, Random random) {
         byte[] packet = queries.get(random.nextInt(queries.size())).clone();
         for (int change = random.nextInt(6); change >= 0 && packet.length > 0; change--) {
-            int at = random.nextInt(packet.length);
+            int offset = random.nextInt(packet.length);
             switch (random.nextInt(7)) {
-                case 0 -> packet[at] ^= (byte) (1 << random.nextInt(8));
-                case 1 -> packet[at] = (byte) random.nextInt();
-                case 2 -> packet[at] = (byte) (random.nextBoolean() ? 0xff : 0xc0);
-                case 3 -> packet = Arrays.copyOf(packet, at);
+                case 0 -> packet[offset] ^= (byte) (1 << random.nextInt(8));
+                case 1 -> packet[offset] = (byte) random.nextInt();
+                case 2 -> packet[offset] = (byte) (random.nextBoolean() ? 0xff : 0xc0);
+                case 3 -> packet = Arrays.copyOf(packet, offset);
                 case 4 -> packet = Arrays.copyOf(packet, packet.length + random.nextInt(40));
                 case 5 -> {
                     byte[] other = queries.get(random.nextInt(queries.size()));
@@ -96,99 +96,106 @@ class MalformedPacketsTest {
         return packet;
     }
 
-    static Responder responder() {
+    static QueryResponder responder() {
         Catalog catalog = new Catalog(
                 List.of(new Catalog.Zone(
-                        Played.ZONE, ZoneSnapshot.of(Played.zone(1), new RegionNames(List.of()), null))),
+                        DnsFixtures.ZONE, ZoneSnapshot.of(DnsFixtures.zone(1), new RegionNames(List.of()), null))),
                 RegionTable.EMPTY,
                 "");
-        return new Responder(
+        return new QueryResponder(
                 new DnsServerMetrics(),
                 null,
                 List.of(),
-                DnsServerSettings.EVERYBODY,
+                DnsServerSettings.ALL_NETWORKS,
                 new Cookies(new byte[16]),
                 "m1",
-                () -> new StateAge(1, 2),
+                () -> new Staleness(1, 2),
                 catalog);
     }
 
     @ParameterizedTest
     @ValueSource(longs = {101, 102, 103, 104})
-    void answeredOrNot(long seed) throws IOException {
+    void mutatedPacketGetsValidResponseOrNone(long seed) throws IOException {
         Random random = new Random(seed);
-        Responder responder = responder();
+        QueryResponder responder = responder();
         List<byte[]> queries = queries(true);
-        byte[] out = new byte[Responder.MAX_BYTES];
-        int answered = 0;
+        byte[] out = new byte[QueryResponder.MAX_BYTES];
+        int responseCount = 0;
         for (int i = 0; i < 5_000; i++) {
-            byte[] packet = mutated(queries, random);
-            String told = "seed " + seed + ": " + HexFormat.of().formatHex(packet);
+            byte[] packet = mutate(queries, random);
+            String description = "seed " + seed + ": " + HexFormat.of().formatHex(packet);
             boolean tcp = random.nextBoolean();
             int length;
             try {
-                length = responder.respond(packet, packet.length, 0, Network.IPV4_LOW | 1, tcp, out);
+                length = responder.respond(packet, packet.length, 0, Cidr.IPV4_LOW | 1, tcp, out);
             } catch (RuntimeException e) {
-                fail(told, e);
+                fail(description, e);
                 return;
             }
             if (packet.length < 12 || packet[2] < 0) {
-                assertThat(length).as(told).isEqualTo(Responder.NOTHING);
+                assertThat(length).as(description).isEqualTo(QueryResponder.NO_RESPONSE);
             }
             if (length > 0) {
-                answered++;
-                check(packet, Arrays.copyOf(out, length), tcp, told);
+                responseCount++;
+                assertValidResponse(packet, Arrays.copyOf(out, length), tcp, description);
             }
         }
-        assertThat(answered).as("most packets are answered").isGreaterThan(2_500);
+        assertThat(responseCount).as("most packets are answered").isGreaterThan(2_500);
     }
 
-    static void check(byte[] packet, byte[] response, boolean tcp, String told) throws IOException {
-        assertThat(response.length).as(told).isLessThanOrEqualTo(tcp ? Responder.MAX_BYTES : Responder.UDP_BYTES);
-        assertThat(response).as(told).startsWith(packet[0], packet[1]);
+    static void assertValidResponse(byte[] packet, byte[] response, boolean tcp, String description)
+            throws IOException {
+        assertThat(response.length)
+                .as(description)
+                .isLessThanOrEqualTo(tcp ? QueryResponder.MAX_BYTES : QueryResponder.MAX_UDP_BYTES);
+        assertThat(response).as(description).startsWith(packet[0], packet[1]);
         Message message = new Message(response);
-        assertThat(message.getHeader().getFlag(Flags.QR)).as(told).isTrue();
-        assertThat(message.getHeader().getOpcode()).as(told).isEqualTo((packet[2] >>> 3) & 0x0f);
+        assertThat(message.getHeader().getFlag(Flags.QR)).as(description).isTrue();
+        assertThat(message.getHeader().getOpcode()).as(description).isEqualTo((packet[2] >>> 3) & 0x0f);
         for (int section = 0; section < 4; section++) {
             // dnsjava drops nothing: what is counted is there, and nothing stands behind it.
             assertThat(message.getSection(section))
-                    .as(told)
+                    .as(description)
                     .hasSize(message.getHeader().getCount(section));
         }
         int rcode = message.getHeader().getRcode();
-        assertThat(rcode).as(told).isIn(Rcode.NOERROR, Rcode.FORMERR, Rcode.NXDOMAIN, Rcode.NOTIMP, Rcode.REFUSED);
+        assertThat(rcode)
+                .as(description)
+                .isIn(Rcode.NOERROR, Rcode.FORMERR, Rcode.NXDOMAIN, Rcode.NOTIMP, Rcode.REFUSED);
         if (rcode != Rcode.NOERROR && rcode != Rcode.NXDOMAIN) {
-            assertThat(message.getSection(Section.ANSWER)).as(told).isEmpty();
+            assertThat(message.getSection(Section.ANSWER)).as(description).isEmpty();
         }
     }
 
     /** Through the sockets, so that signed ones and transfers go the long way. */
     @Test
-    void theServerLives() throws IOException {
+    void serverSurvivesMutatedPackets() throws IOException {
         long seed = 105;
         Random random = new Random(seed);
-        Endpoint address = Played.freeEndpoint();
-        try (AuthoritativeServer server = new AuthoritativeServer(Played.settings(address), () -> new StateAge(1, 2));
+        HostPort address = DnsFixtures.freeEndpoint();
+        try (AuthoritativeServer server =
+                        new AuthoritativeServer(DnsFixtures.settings(address), () -> new Staleness(1, 2));
                 DatagramSocket socket = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             server.start();
-            server.serve(Played.zone(1));
+            server.serve(DnsFixtures.zone(1));
             List<byte[]> queries = queries(true);
             for (int round = 0; round < 20; round++) {
                 for (int i = 0; i < 100; i++) {
-                    byte[] packet = mutated(queries, random);
+                    byte[] packet = mutate(queries, random);
                     socket.send(new DatagramPacket(
                             packet, packet.length, InetAddress.getLoopbackAddress(), address.port()));
                 }
-                assertThat(Played.ask(address, "orders-rw.db.test.", Type.A).getSection(Section.ANSWER))
+                assertThat(DnsFixtures.resolve(address, "orders-rw.db.test.", Type.A)
+                                .getSection(Section.ANSWER))
                         .as("seed %d, round %d", seed, round)
                         .hasSize(1);
             }
-            Message signed = Played.query("orders-rw.db.test.", Type.A);
+            Message signed = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
             TSIGRecord signature = KEY.generate(signed, signed.toWire(), Rcode.NOERROR, null);
             signed.addRecord(signature, Section.ADDITIONAL);
-            assertThat(new Message(Played.askTcp(address, signed.toWire())).getSection(Section.ANSWER))
+            assertThat(new Message(DnsFixtures.queryTcp(address, signed.toWire())).getSection(Section.ANSWER))
                     .hasSize(1);
-            assertThat(server.metrics().defects()).isZero();
+            assertThat(server.metrics().internalErrors()).isZero();
             assertThat(server.metrics().badSignatures())
                     .as("some went the long way")
                     .isPositive();

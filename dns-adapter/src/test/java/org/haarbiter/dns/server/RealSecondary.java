@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Flags;
 import org.xbill.DNS.Message;
@@ -19,11 +19,11 @@ import org.xbill.DNS.Type;
 /** A BIND or Knot on loopback, as a process of this test, that holds a copy of the zone. */
 final class RealSecondary implements AutoCloseable {
 
-    private final Endpoint address;
+    private final HostPort address;
     private final Path log;
     private final Process process;
 
-    private RealSecondary(Endpoint address, Path log, List<String> command) throws IOException {
+    private RealSecondary(HostPort address, Path log, List<String> command) throws IOException {
         this.address = address;
         this.log = log;
         this.process = new ProcessBuilder(command)
@@ -32,7 +32,7 @@ final class RealSecondary implements AutoCloseable {
                 .start();
     }
 
-    static RealSecondary bind(Path home, Endpoint address, Endpoint primary, String secret) throws IOException {
+    static RealSecondary bind(Path home, HostPort address, HostPort primary, String secret) throws IOException {
         Path conf = Files.createDirectories(home).resolve("named.conf");
         Files.writeString(conf, """
                 options {
@@ -50,10 +50,10 @@ final class RealSecondary implements AutoCloseable {
         return new RealSecondary(
                 address,
                 home.resolve("log"),
-                List.of(program("named", "bind"), "-g", "-4", "-n", "1", "-c", conf.toString()));
+                List.of(findExecutable("named", "bind"), "-g", "-4", "-n", "1", "-c", conf.toString()));
     }
 
-    static RealSecondary knot(Path home, Endpoint address, Endpoint primary, String secret) throws IOException {
+    static RealSecondary knot(Path home, HostPort address, HostPort primary, String secret) throws IOException {
         Path conf = Files.createDirectories(home).resolve("knot.conf");
         Files.writeString(conf, """
                 server:
@@ -98,14 +98,14 @@ final class RealSecondary implements AutoCloseable {
                         primary.port(),
                         home));
         return new RealSecondary(
-                address, home.resolve("log"), List.of(program("knotd", "knot"), "-c", conf.toString()));
+                address, home.resolve("log"), List.of(findExecutable("knotd", "knot"), "-c", conf.toString()));
     }
 
-    private static String program(String name, String packet) {
+    private static String findExecutable(String name, String packageName) {
         List<String> candidates = new ArrayList<>();
-        @Nullable String given = System.getenv(name.equals("named") ? "HA_NAMED" : "HA_KNOTD");
-        if (given != null) {
-            candidates.add(given);
+        @Nullable String override = System.getenv(name.equals("named") ? "HA_NAMED" : "HA_KNOTD");
+        if (override != null) {
+            candidates.add(override);
         }
         for (String folder : (System.getenv("PATH") + ":/usr/local/sbin:/usr/sbin").split(":", -1)) {
             candidates.add(folder + "/" + name);
@@ -115,19 +115,19 @@ final class RealSecondary implements AutoCloseable {
                 return candidate;
             }
         }
-        throw new AssertionError(name + " is not on PATH: run scripts/install-servers.sh " + packet
+        throw new AssertionError(name + " is not on PATH: run scripts/install-servers.sh " + packageName
                 + ", or leave these tests out with -DexcludedGroups=servers");
     }
 
-    Endpoint address() {
+    HostPort address() {
         return address;
     }
 
     /** The records that it answers with authority; empty where it doesn't, yet. */
     List<Record> records(String name, int type) {
         try {
-            Message message =
-                    new Message(Played.askTcp(address, Played.query(name, type).toWire()));
+            Message message = new Message(DnsFixtures.queryTcp(
+                    address, DnsFixtures.newQuery(name, type).toWire()));
             return message.getHeader().getFlag(Flags.AA) ? message.getSection(Section.ANSWER) : List.of();
         } catch (IOException e) {
             return List.of(); // it starts: whoever waits asks again
@@ -136,7 +136,7 @@ final class RealSecondary implements AutoCloseable {
 
     /** The serial number of its copy; -1 where it has none. */
     long serial() {
-        for (Record record : records(Played.ZONE, Type.SOA)) {
+        for (Record record : records(DnsFixtures.ZONE, Type.SOA)) {
             return ((SOARecord) record).getSerial();
         }
         return -1;

@@ -17,14 +17,14 @@ class RegionTableTest {
 
     private static final RegionNames REGIONS = new RegionNames(List.of("north", "south", "overseas"));
 
-    private static String of(RegionTable table, String address) throws UnknownHostException {
+    private static String regionOf(RegionTable table, String address) throws UnknownHostException {
         byte[] bytes = InetAddress.getByName(address).getAddress();
-        int region = table.of(Network.high(bytes), Network.low(bytes));
+        int region = table.regionOf(Cidr.high(bytes), Cidr.low(bytes));
         return region == RegionNames.NONE ? "none" : REGIONS.name(region);
     }
 
     @Test
-    void longestNetworkCounts() throws UnknownHostException {
+    void longestPrefixWins() throws UnknownHostException {
         RegionTable table = RegionTable.parse(
                 List.of(
                         "# who is where",
@@ -36,24 +36,24 @@ class RegionTableTest {
                         "fd00:1::/32 north",
                         "fd00:1:5::/48 south"),
                 REGIONS);
-        assertThat(of(table, "9.255.255.255")).isEqualTo("none");
-        assertThat(of(table, "10.0.0.0")).isEqualTo("overseas");
-        assertThat(of(table, "10.1.0.0")).isEqualTo("north");
-        assertThat(of(table, "10.1.2.2")).isEqualTo("south");
-        assertThat(of(table, "10.1.2.3")).isEqualTo("overseas");
-        assertThat(of(table, "10.1.2.4")).isEqualTo("south");
-        assertThat(of(table, "10.1.3.0")).isEqualTo("north");
-        assertThat(of(table, "10.2.0.0")).isEqualTo("overseas");
-        assertThat(of(table, "11.0.0.0")).isEqualTo("none");
-        assertThat(of(table, "fd00:1::1")).isEqualTo("north");
-        assertThat(of(table, "fd00:1:5:ffff::")).isEqualTo("south");
-        assertThat(of(table, "fd00:1:6::")).isEqualTo("north");
-        assertThat(of(table, "fd00:2::")).isEqualTo("none");
-        assertThat(of(RegionTable.EMPTY, "10.0.0.1")).isEqualTo("none");
+        assertThat(regionOf(table, "9.255.255.255")).isEqualTo("none");
+        assertThat(regionOf(table, "10.0.0.0")).isEqualTo("overseas");
+        assertThat(regionOf(table, "10.1.0.0")).isEqualTo("north");
+        assertThat(regionOf(table, "10.1.2.2")).isEqualTo("south");
+        assertThat(regionOf(table, "10.1.2.3")).isEqualTo("overseas");
+        assertThat(regionOf(table, "10.1.2.4")).isEqualTo("south");
+        assertThat(regionOf(table, "10.1.3.0")).isEqualTo("north");
+        assertThat(regionOf(table, "10.2.0.0")).isEqualTo("overseas");
+        assertThat(regionOf(table, "11.0.0.0")).isEqualTo("none");
+        assertThat(regionOf(table, "fd00:1::1")).isEqualTo("north");
+        assertThat(regionOf(table, "fd00:1:5:ffff::")).isEqualTo("south");
+        assertThat(regionOf(table, "fd00:1:6::")).isEqualTo("north");
+        assertThat(regionOf(table, "fd00:2::")).isEqualTo("none");
+        assertThat(regionOf(RegionTable.EMPTY, "10.0.0.1")).isEqualTo("none");
     }
 
     @Test
-    void everyMistakeWithItsLine() {
+    void reportsAllErrorsWithLineNumbers() {
         assertThatThrownBy(() -> RegionTable.parse(
                         List.of(
                                 "10.0.0.0/8 east",
@@ -76,23 +76,23 @@ class RegionTableTest {
     /** Against the plain rule, with networks by chance: the region, and that all addresses of the scope have it. */
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5})
-    void likeThePlainRule(long seed) throws UnknownHostException {
+    void matchesLinearLookup(long seed) throws UnknownHostException {
         Random random = new Random(seed);
-        Map<Network, Integer> networks = new HashMap<>();
+        Map<Cidr, Integer> networks = new HashMap<>();
         for (int i = 0; i < 60; i++) {
-            boolean four = random.nextBoolean();
+            boolean ipv4 = random.nextBoolean();
             // Few different bits, so that networks hold each other and touch.
-            byte[] address = new byte[four ? 4 : 16];
+            byte[] address = new byte[ipv4 ? 4 : 16];
             for (int octet = 0; octet < 4; octet++) {
                 address[octet] = (byte) (random.nextInt(4) * 64);
             }
             int bits = random.nextInt(0, 33);
-            int all = four ? bits + Network.IPV4_BITS : bits;
+            int prefixBits = ipv4 ? bits + Cidr.IPV4_BITS : bits;
             networks.put(
-                    new Network(
-                            Network.high(address) & Network.highMask(all),
-                            Network.low(address) & Network.lowMask(all),
-                            all),
+                    new Cidr(
+                            Cidr.high(address) & Cidr.highMask(prefixBits),
+                            Cidr.low(address) & Cidr.lowMask(prefixBits),
+                            prefixBits),
                     random.nextInt(3));
         }
         RegionTable table = new RegionTable(networks);
@@ -102,21 +102,21 @@ class RegionTableTest {
             for (int octet = 0; octet < 4; octet++) {
                 address[octet] = (byte) (random.nextInt(4) * 64 + (random.nextInt(8) == 0 ? random.nextInt(64) : 0));
             }
-            long high = Network.high(address);
-            long low = Network.low(address);
-            int expected = plain(networks, high, low);
-            assertThat(table.of(high, low))
+            long high = Cidr.high(address);
+            long low = Cidr.low(address);
+            int expected = linearLookup(networks, high, low);
+            assertThat(table.regionOf(high, low))
                     .as("seed %d, %s", seed, InetAddress.getByAddress(address))
                     .isEqualTo(expected);
             int scope = table.scopeBits(high, low);
             for (int other = 0; other < 20; other++) {
-                long otherHigh = (high & Network.highMask(scope)) | (random.nextLong() & ~Network.highMask(scope));
-                long otherLow = (low & Network.lowMask(scope)) | (random.nextLong() & ~Network.lowMask(scope));
-                assertThat(plain(networks, otherHigh, otherLow))
+                long otherHigh = (high & Cidr.highMask(scope)) | (random.nextLong() & ~Cidr.highMask(scope));
+                long otherLow = (low & Cidr.lowMask(scope)) | (random.nextLong() & ~Cidr.lowMask(scope));
+                assertThat(linearLookup(networks, otherHigh, otherLow))
                         .as("seed %d, scope %d of %s", seed, scope, InetAddress.getByAddress(address))
                         .isEqualTo(expected);
             }
-            assertThat(scope == 0 || widerDiffers(networks, high, low, scope, expected))
+            assertThat(scope == 0 || widerScopeDiffers(networks, high, low, scope, expected))
                     .as(
                             "seed %d, scope %d of %s is no wider than it must be",
                             seed, scope, InetAddress.getByAddress(address))
@@ -124,10 +124,10 @@ class RegionTableTest {
         }
     }
 
-    private static int plain(Map<Network, Integer> networks, long high, long low) {
+    private static int linearLookup(Map<Cidr, Integer> networks, long high, long low) {
         int bits = -1;
         int region = RegionNames.NONE;
-        for (Map.Entry<Network, Integer> network : networks.entrySet()) {
+        for (Map.Entry<Cidr, Integer> network : networks.entrySet()) {
             if (network.getKey().prefixBits() > bits && network.getKey().contains(high, low)) {
                 bits = network.getKey().prefixBits();
                 region = network.getValue();
@@ -137,19 +137,19 @@ class RegionTableTest {
     }
 
     /** Whether the next wider scope holds an address of another region: regions change only where a network begins or has ended. */
-    private static boolean widerDiffers(
-            Map<Network, Integer> networks, long high, long low, int scopeBits, int region) {
+    private static boolean widerScopeDiffers(
+            Map<Cidr, Integer> networks, long high, long low, int scopeBits, int region) {
         int bits = scopeBits - 1;
-        Network wider = new Network(high & Network.highMask(bits), low & Network.lowMask(bits), bits);
-        boolean differs = plain(networks, wider.high(), wider.low()) != region;
-        for (Network network : networks.keySet()) {
-            long endLow = network.low() | ~Network.lowMask(network.prefixBits());
-            long endHigh = network.high() | ~Network.highMask(network.prefixBits());
+        Cidr wider = new Cidr(high & Cidr.highMask(bits), low & Cidr.lowMask(bits), bits);
+        boolean differs = linearLookup(networks, wider.high(), wider.low()) != region;
+        for (Cidr network : networks.keySet()) {
+            long endLow = network.low() | ~Cidr.lowMask(network.prefixBits());
+            long endHigh = network.high() | ~Cidr.highMask(network.prefixBits());
             long afterLow = endLow + 1;
             long afterHigh = afterLow == 0 ? endHigh + 1 : endHigh;
             differs |= wider.contains(network.high(), network.low())
-                    && plain(networks, network.high(), network.low()) != region;
-            differs |= wider.contains(afterHigh, afterLow) && plain(networks, afterHigh, afterLow) != region;
+                    && linearLookup(networks, network.high(), network.low()) != region;
+            differs |= wider.contains(afterHigh, afterLow) && linearLookup(networks, afterHigh, afterLow) != region;
         }
         return differs;
     }

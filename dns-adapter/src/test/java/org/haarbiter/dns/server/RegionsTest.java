@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.haarbiter.dns.zone.ZoneReader;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.client.ZoneReader;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -37,9 +37,10 @@ class RegionsTest {
     @TempDir
     Path directory;
 
-    private final Endpoint address = Played.freeEndpoint();
+    private final HostPort address = DnsFixtures.freeEndpoint();
     private Path file = Path.of("?");
-    private AuthoritativeServer server = new AuthoritativeServer(Played.settings(address), () -> new StateAge(0, 0));
+    private AuthoritativeServer server =
+            new AuthoritativeServer(DnsFixtures.settings(address), () -> new Staleness(0, 0));
 
     @BeforeEach
     void start() throws IOException {
@@ -49,14 +50,14 @@ class RegionsTest {
                 10.2.7.0/24 north
                 fd00:2::/32 south
                 """);
-        DnsServerSettings settings = Played.settings(
-                address, DnsServerSettings.Zone.closed(), new DnsServerSettings.RateLimit(0, 0, List.of()), file);
-        server = new AuthoritativeServer(settings, () -> new StateAge(0, 0));
+        DnsServerSettings settings = DnsFixtures.settings(
+                address, DnsServerSettings.Zone.noTransfers(), new DnsServerSettings.RateLimit(0, 0, List.of()), file);
+        server = new AuthoritativeServer(settings, () -> new Staleness(0, 0));
         server.start();
-        server.serve(Played.zone(1)
+        server.serve(DnsFixtures.zone(1)
                 .next(2)
-                .put("orders", Played.regional("10.9.0.1", "10.1.0.1", "10.2.0.1"))
-                .put("via", Played.alias("orders"))
+                .put("orders", DnsFixtures.regional("10.9.0.1", "10.1.0.1", "10.2.0.1"))
+                .put("via", DnsFixtures.alias("orders"))
                 .build());
     }
 
@@ -65,15 +66,15 @@ class RegionsTest {
         server.close();
     }
 
-    private Message ask(String name, int type, String subnet, int bits) throws IOException {
-        Message query = Played.query(name + ".db.test.", type);
+    private Message queryWithSubnet(String name, int type, String subnet, int bits) throws IOException {
+        Message query = DnsFixtures.newQuery(name + ".db.test.", type);
         query.addRecord(
                 new OPTRecord(1_232, 0, 0, 0, new ClientSubnetOption(bits, InetAddress.getByName(subnet))),
                 Section.ADDITIONAL);
-        return Played.ask(address, query);
+        return DnsFixtures.resolve(address, query);
     }
 
-    private static String first(Message message) {
+    private static String resolvedAddress(Message message) {
         List<Record> answers = message.getSection(Section.ANSWER);
         return ((ARecord) answers.get(answers.size() - 1)).getAddress().getHostAddress();
     }
@@ -97,18 +98,19 @@ class RegionsTest {
         "fd00:2:3::, 48, 10.2.0.1, 32",
         "10.1.2.3, 32, 10.1.0.1, 16"
     })
-    void byTheSubnetThatAResolverTells(String network, int bits, String expected, int scope) throws IOException {
-        Message message = ask("orders", Type.A, network, bits);
-        assertThat(first(message)).isEqualTo(expected);
+    void selectsRegionByClientSubnet(String network, int bits, String expected, int scope) throws IOException {
+        Message message = queryWithSubnet("orders", Type.A, network, bits);
+        assertThat(resolvedAddress(message)).isEqualTo(expected);
         assertThat(subnet(message).getScopePrefixLength()).isEqualTo(scope);
         assertThat(subnet(message).getSourcePrefixLength()).isEqualTo(bits);
         assertThat(subnet(message).getAddress()).isEqualTo(InetAddress.getByName(network));
-        assertThat(first(ask("via", Type.A, network, bits))).isEqualTo(expected);
+        assertThat(resolvedAddress(queryWithSubnet("via", Type.A, network, bits)))
+                .isEqualTo(expected);
     }
 
     @Test
-    void whoAsksForTheUsualAnswerGetsWhatSecondariesHold() throws IOException {
-        Message query = Played.query("orders.db.test.", Type.A);
+    void defaultAnswerOptionOverridesRegion() throws IOException {
+        Message query = DnsFixtures.newQuery("orders.db.test.", Type.A);
         query.addRecord(
                 new OPTRecord(
                         1_232,
@@ -116,52 +118,59 @@ class RegionsTest {
                         0,
                         0,
                         new ClientSubnetOption(24, InetAddress.getByName("10.1.2.0")),
-                        new GenericEDNSOption(ZoneReader.OPTION_USUAL_ANSWER, new byte[0])),
+                        new GenericEDNSOption(ZoneReader.OPTION_DEFAULT_ANSWER, new byte[0])),
                 Section.ADDITIONAL);
-        assertThat(first(Played.ask(address, query))).isEqualTo("10.9.0.1");
-        assertThat(first(ask("orders", Type.A, "10.1.2.0", 24))).isEqualTo("10.1.0.1");
+        assertThat(resolvedAddress(DnsFixtures.resolve(address, query))).isEqualTo("10.9.0.1");
+        assertThat(resolvedAddress(queryWithSubnet("orders", Type.A, "10.1.2.0", 24)))
+                .isEqualTo("10.1.0.1");
     }
 
     @Test
-    void eachRecordStandsFirstAsOftenAsItsShareSays() throws IOException {
-        RecordData few = new RecordData.Host("10.3.0.1");
-        RecordData most = new RecordData.Host("10.3.0.2");
-        server.serve(Played.zone(1)
+    void firstRecordRotatesByWeight() throws IOException {
+        RecordData light = new RecordData.Host("10.3.0.1");
+        RecordData heavy = new RecordData.Host("10.3.0.2");
+        server.serve(DnsFixtures.zone(1)
                 .next(3)
                 .put(
                         "shop",
                         new RecordSet(
                                 RecordType.A,
                                 5,
-                                List.of(few, most),
-                                new TreeMap<>(Map.of("north", List.of(most, few))),
+                                List.of(light, heavy),
+                                new TreeMap<>(Map.of("north", List.of(heavy, light))),
                                 new TreeMap<>(Map.of(
-                                        RecordSet.USUAL,
-                                        Map.of(few, 100, most, 300),
+                                        RecordSet.DEFAULT_REGION,
+                                        Map.of(light, 100, heavy, 300),
                                         "north",
-                                        Map.of(few, 3, most, 1)))))
+                                        Map.of(light, 3, heavy, 1)))))
                 .build());
         for (Map.Entry<String, Integer> network :
                 Map.of("172.16.0.0", 15, "10.1.2.0", 45).entrySet()) {
-            int fewFirst = 0;
+            int lightFirstCount = 0;
             for (int i = 0; i < 60; i++) {
-                List<Record> answers = ask("shop", Type.A, network.getKey(), 24).getSection(Section.ANSWER);
+                List<Record> answers =
+                        queryWithSubnet("shop", Type.A, network.getKey(), 24).getSection(Section.ANSWER);
                 assertThat(answers).hasSize(2);
                 String first = ((ARecord) answers.get(0)).getAddress().getHostAddress();
-                fewFirst += first.equals("10.3.0.1") ? 1 : 0;
+                lightFirstCount += first.equals("10.3.0.1") ? 1 : 0;
             }
-            assertThat(fewFirst).as(network.getKey()).isEqualTo(network.getValue());
+            assertThat(lightFirstCount).as(network.getKey()).isEqualTo(network.getValue());
         }
     }
 
     @Test
-    void sharesThatDoNotFitTheRecordsAreRefused() {
+    void invalidWeightsAreRejected() {
         RecordData only = new RecordData.Host("10.3.0.1");
         RecordData other = new RecordData.Host("10.3.0.2");
-        for (Map<RecordData, Integer> shares : List.of(Map.of(other, 1), Map.of(only, 1, other, 1), Map.of(only, 0))) {
+        for (Map<RecordData, Integer> weights : List.of(Map.of(other, 1), Map.of(only, 1, other, 1), Map.of(only, 0))) {
             RecordSet set = new RecordSet(
-                    RecordType.A, 5, List.of(only), new TreeMap<>(), new TreeMap<>(Map.of(RecordSet.USUAL, shares)));
-            assertThatThrownBy(() -> Played.zone(1).next(2).put("shop", set).build())
+                    RecordType.A,
+                    5,
+                    List.of(only),
+                    new TreeMap<>(),
+                    new TreeMap<>(Map.of(RecordSet.DEFAULT_REGION, weights)));
+            assertThatThrownBy(
+                            () -> DnsFixtures.zone(1).next(2).put("shop", set).build())
                     .isInstanceOf(IllegalArgumentException.class)
                     .hasMessageContaining("shop A: shares")
                     .hasMessageContaining("(must be 1 to 1000000 for each record)");
@@ -169,25 +178,27 @@ class RegionsTest {
     }
 
     @Test
-    void theSameForAllIsSaid() throws IOException {
-        assertThat(subnet(ask("orders-rw", Type.A, "10.1.2.0", 24)).getScopePrefixLength())
+    void nonRegionalAnswerHasScopeZero() throws IOException {
+        assertThat(subnet(queryWithSubnet("orders-rw", Type.A, "10.1.2.0", 24)).getScopePrefixLength())
                 .isZero();
-        assertThat(subnet(ask("missing", Type.A, "10.1.2.0", 24)).getScopePrefixLength())
+        assertThat(subnet(queryWithSubnet("missing", Type.A, "10.1.2.0", 24)).getScopePrefixLength())
                 .isZero();
-        assertThat(subnet(ask("orders", Type.AAAA, "10.1.2.0", 24)).getScopePrefixLength())
+        assertThat(subnet(queryWithSubnet("orders", Type.AAAA, "10.1.2.0", 24)).getScopePrefixLength())
                 .isZero();
     }
 
     @Test
-    void withoutASubnetTheClientsOwnAddressCounts() throws IOException {
-        assertThat(first(Played.ask(address, "orders.db.test.", Type.A))).isEqualTo("10.9.0.1");
-        Message hidden = ask("orders", Type.A, "0.0.0.0", 0);
-        assertThat(first(hidden)).isEqualTo("10.9.0.1");
-        assertThat(subnet(hidden).getScopePrefixLength()).isZero();
+    void usesSourceAddressWithoutClientSubnet() throws IOException {
+        assertThat(resolvedAddress(DnsFixtures.resolve(address, "orders.db.test.", Type.A)))
+                .isEqualTo("10.9.0.1");
+        Message zeroSubnet = queryWithSubnet("orders", Type.A, "0.0.0.0", 0);
+        assertThat(resolvedAddress(zeroSubnet)).isEqualTo("10.9.0.1");
+        assertThat(subnet(zeroSubnet).getScopePrefixLength()).isZero();
         Files.writeString(file, "127.0.0.0/8 south\n");
-        Played.await("the file is read again", () -> {
+        DnsFixtures.await("the file is read again", () -> {
             try {
-                return first(Played.ask(address, "orders.db.test.", Type.A)).equals("10.2.0.1");
+                return resolvedAddress(DnsFixtures.resolve(address, "orders.db.test.", Type.A))
+                        .equals("10.2.0.1");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -201,26 +212,28 @@ class RegionsTest {
     }
 
     @Test
-    void aBrokenFileKeepsTheOldRegions() throws IOException {
+    void invalidFileKeepsPreviousRegions() throws IOException {
         replaceFile("10.1.0.0/16 north\n10.2.0.0/16 sooth\n");
-        Played.await(
-                "the file is seen to be broken", () -> !server.regionsTrouble().isEmpty());
-        assertThat(server.regionsTrouble()).contains(file.toString(), "line 2: region 'sooth'");
-        assertThat(first(ask("orders", Type.A, "10.2.8.0", 24))).isEqualTo("10.2.0.1");
+        DnsFixtures.await(
+                "the file is seen to be broken", () -> !server.regionsError().isEmpty());
+        assertThat(server.regionsError()).contains(file.toString(), "line 2: region 'sooth'");
+        assertThat(resolvedAddress(queryWithSubnet("orders", Type.A, "10.2.8.0", 24)))
+                .isEqualTo("10.2.0.1");
         replaceFile("10.2.0.0/16 north\n");
-        Played.await("it is read again", () -> server.regionsTrouble().isEmpty());
-        assertThat(first(ask("orders", Type.A, "10.2.8.0", 24))).isEqualTo("10.1.0.1");
+        DnsFixtures.await("it is read again", () -> server.regionsError().isEmpty());
+        assertThat(resolvedAddress(queryWithSubnet("orders", Type.A, "10.2.8.0", 24)))
+                .isEqualTo("10.1.0.1");
     }
 
     @Test
-    void aBrokenFileIsToldAtTheStart() throws IOException {
+    void invalidFileFailsStartup() throws IOException {
         Files.writeString(file, "10.1.0.0/16\n");
-        DnsServerSettings settings = Played.settings(
-                Played.freeEndpoint(),
-                DnsServerSettings.Zone.closed(),
+        DnsServerSettings settings = DnsFixtures.settings(
+                DnsFixtures.freeEndpoint(),
+                DnsServerSettings.Zone.noTransfers(),
                 new DnsServerSettings.RateLimit(0, 0, List.of()),
                 file);
-        try (AuthoritativeServer second = new AuthoritativeServer(settings, () -> new StateAge(0, 0))) {
+        try (AuthoritativeServer second = new AuthoritativeServer(settings, () -> new Staleness(0, 0))) {
             assertThatThrownBy(second::start)
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining("line 1: '10.1.0.0/16' (must be NETWORK REGION");
@@ -228,47 +241,47 @@ class RegionsTest {
     }
 
     @Test
-    void onlyWhoIsBelievedMayTellSubnets() throws IOException {
-        DnsServerSettings all = Played.settings(
-                Played.freeEndpoint(),
-                DnsServerSettings.Zone.closed(),
+    void ignoresClientSubnetFromUntrustedResolver() throws IOException {
+        DnsServerSettings base = DnsFixtures.settings(
+                DnsFixtures.freeEndpoint(),
+                DnsServerSettings.Zone.noTransfers(),
                 new DnsServerSettings.RateLimit(0, 0, List.of()),
                 file);
-        DnsServerSettings wary = new DnsServerSettings(
-                all.listen(),
+        DnsServerSettings restricted = new DnsServerSettings(
+                base.listen(),
                 1,
                 "",
-                new TreeMap<>(all.zones()),
-                new TreeMap<>(all.keys()),
-                all.rateLimit(),
+                new TreeMap<>(base.zones()),
+                new TreeMap<>(base.keys()),
+                base.rateLimit(),
                 new DnsServerSettings.TcpLimits(10, 10, 1_000),
                 "",
-                all.regions(),
+                base.regions(),
                 file,
-                List.of(Network.parse("192.0.2.0/24")));
-        try (AuthoritativeServer second = new AuthoritativeServer(wary, () -> new StateAge(0, 0))) {
+                List.of(Cidr.parse("192.0.2.0/24")));
+        try (AuthoritativeServer second = new AuthoritativeServer(restricted, () -> new Staleness(0, 0))) {
             second.start();
-            second.serve(Played.zone(1)
+            second.serve(DnsFixtures.zone(1)
                     .next(2)
-                    .put("orders", Played.regional("10.9.0.1", "10.1.0.1", "10.2.0.1"))
+                    .put("orders", DnsFixtures.regional("10.9.0.1", "10.1.0.1", "10.2.0.1"))
                     .build());
-            Message query = Played.query("orders.db.test.", Type.A);
+            Message query = DnsFixtures.newQuery("orders.db.test.", Type.A);
             query.addRecord(
                     new OPTRecord(1_232, 0, 0, 0, new ClientSubnetOption(24, InetAddress.getByName("10.1.2.0"))),
                     Section.ADDITIONAL);
-            Message message = Played.ask(all.listen().get(0), query);
-            assertThat(first(message)).isEqualTo("10.9.0.1");
+            Message message = DnsFixtures.resolve(base.listen().get(0), query);
+            assertThat(resolvedAddress(message)).isEqualTo("10.9.0.1");
             assertThat(Objects.requireNonNull(message.getOPT()).getOptions()).isEmpty();
         }
     }
 
     @Test
-    void regionsMustBeInTheSettings() {
+    void unconfiguredRegionIsRejected() {
         TreeMap<String, List<RecordData>> byRegion = new TreeMap<>();
-        byRegion.put("east", Played.hosts("10.0.0.1"));
-        ZoneContents contents = Played.zone(1)
+        byRegion.put("east", DnsFixtures.hosts("10.0.0.1"));
+        ZoneContents contents = DnsFixtures.zone(1)
                 .next(9)
-                .put("x", new RecordSet(RecordType.A, 1, Played.hosts("10.0.0.2"), byRegion))
+                .put("x", new RecordSet(RecordType.A, 1, DnsFixtures.hosts("10.0.0.2"), byRegion))
                 .build();
         assertThatThrownBy(() -> server.serve(contents))
                 .isInstanceOf(IllegalArgumentException.class)

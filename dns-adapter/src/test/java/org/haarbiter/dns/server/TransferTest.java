@@ -18,7 +18,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
 import javax.crypto.spec.SecretKeySpec;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -43,18 +43,18 @@ import org.xbill.DNS.ZoneTransferIn;
 /** Copies of the zone for secondaries, and signatures. */
 class TransferTest {
 
-    private static final Name ZONE = Name.fromConstantString(Played.ZONE);
-    private static final TSIG KEY = key("k1.", Played.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC());
+    private static final Name ZONE = Name.fromConstantString(DnsFixtures.ZONE);
+    private static final TSIG KEY = key("k1.", DnsFixtures.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC());
 
-    private final Endpoint address = Played.freeEndpoint();
+    private final HostPort address = DnsFixtures.freeEndpoint();
     private final AuthoritativeServer server = new AuthoritativeServer(
-            Played.settings(
+            DnsFixtures.settings(
                     address,
                     new DnsServerSettings.Zone(List.of("k1"), List.of(), List.of()),
                     new DnsServerSettings.RateLimit(0, 0, List.of()),
                     null),
-            () -> new StateAge(0, 0));
-    private ZoneContents contents = Played.zone(100);
+            () -> new Staleness(0, 0));
+    private ZoneContents contents = DnsFixtures.zone(100);
 
     @BeforeEach
     void start() throws IOException {
@@ -80,14 +80,14 @@ class TransferTest {
         assertThat(server.serve(contents).result()).isEqualTo(ServeOutcome.Result.SERVED);
     }
 
-    private ZoneTransferIn incremental(long serial) throws IOException, ZoneTransferException {
+    private ZoneTransferIn incrementalTransfer(long serial) throws IOException, ZoneTransferException {
         ZoneTransferIn in = ZoneTransferIn.newIXFR(ZONE, serial, false, address.host(), address.port(), KEY);
         in.setTimeout(Duration.ofSeconds(10));
         in.run();
         return in;
     }
 
-    private List<Record> whole(@Nullable TSIG key) throws IOException, ZoneTransferException {
+    private List<Record> fullTransfer(@Nullable TSIG key) throws IOException, ZoneTransferException {
         ZoneTransferIn in = ZoneTransferIn.newAXFR(ZONE, address.host(), address.port(), key);
         in.setTimeout(Duration.ofSeconds(10));
         in.run();
@@ -104,8 +104,8 @@ class TransferTest {
     }
 
     @Test
-    void theWholeZoneSigned() throws IOException, ZoneTransferException {
-        List<Record> records = whole(KEY);
+    void signedAxfrReturnsAllRecords() throws IOException, ZoneTransferException {
+        List<Record> records = fullTransfer(KEY);
         assertThat(records.get(0).getType()).isEqualTo(Type.SOA);
         assertThat(texts(records))
                 .contains(
@@ -118,34 +118,34 @@ class TransferTest {
                         "alias.db.test. 1 CNAME orders-rw.db.test.")
                 .noneMatch(text -> text.contains(ZoneContents.STATE_NAME));
         // The SOA record twice, two NS records, and everything else once.
-        long sets = contents.names().values().stream()
+        long recordCount = contents.names().values().stream()
                 .flatMap(List::stream)
-                .mapToLong(set -> set.usual().size())
+                .mapToLong(set -> set.defaultRecords().size())
                 .sum();
-        assertThat(records).hasSize((int) sets + 4);
+        assertThat(records).hasSize((int) recordCount + 4);
         assertThat(server.metrics().transfers().full()).isEqualTo(1);
     }
 
     @Test
-    void aLargeZoneInManySignedMessages() throws IOException, ZoneTransferException {
+    void largeZoneSpansSeveralSignedMessages() throws IOException, ZoneTransferException {
         ZoneContents.Builder builder = contents.next(101);
         for (int i = 0; i < 4_000; i++) {
-            builder.put("g" + i + "-rw", Played.a(1, "10.3." + i / 250 + "." + i % 250));
+            builder.put("g" + i + "-rw", DnsFixtures.aRecords(1, "10.3." + i / 250 + "." + i % 250));
         }
         contents = builder.build();
         server.serve(contents);
-        Set<String> texts = texts(whole(KEY));
+        Set<String> texts = texts(fullTransfer(KEY));
         assertThat(texts).hasSizeGreaterThan(4_000).contains("g3999-rw.db.test. 1 A 10.3.15.249");
     }
 
     @Test
-    void onlyWhatChanged() throws IOException, ZoneTransferException {
-        change("orders-rw", Played.a(1, "10.0.0.5"));
-        change("orders-ro", Played.a(2, "10.0.0.3", "10.0.0.4"));
+    void ixfrReturnsOnlyChanges() throws IOException, ZoneTransferException {
+        change("orders-rw", DnsFixtures.aRecords(1, "10.0.0.5"));
+        change("orders-ro", DnsFixtures.aRecords(2, "10.0.0.3", "10.0.0.4"));
         contents = contents.next(103).remove("six").build();
         server.serve(contents);
 
-        ZoneTransferIn in = incremental(100);
+        ZoneTransferIn in = incrementalTransfer(100);
         assertThat(in.isIXFR()).isTrue();
         List<ZoneTransferIn.Delta> deltas = in.getIXFR();
         assertThat(deltas).hasSize(3);
@@ -165,41 +165,41 @@ class TransferTest {
         assertThat(texts(deltas.get(2).adds)).hasSize(1);
         assertThat(server.metrics().transfers().incremental()).isEqualTo(1);
 
-        assertThat(incremental(102).getIXFR()).hasSize(1);
-        assertThat(incremental(103).isCurrent()).isTrue();
-        assertThat(incremental(104).isCurrent())
+        assertThat(incrementalTransfer(102).getIXFR()).hasSize(1);
+        assertThat(incrementalTransfer(103).isCurrent()).isTrue();
+        assertThat(incrementalTransfer(104).isCurrent())
                 .as("newer than ours: nothing to give")
                 .isTrue();
-        assertThat(incremental(7).isAXFR()).as("not known any more").isTrue();
+        assertThat(incrementalTransfer(7).isAXFR()).as("not known any more").isTrue();
     }
 
     @Test
-    void whatAllClientsDontShareIsNoChange() throws IOException, ZoneTransferException {
-        change("orders-rw", Played.a(1, "10.0.0.1"));
-        List<ZoneTransferIn.Delta> deltas = incremental(100).getIXFR();
+    void unchangedRecordsAreOmittedFromIxfr() throws IOException, ZoneTransferException {
+        change("orders-rw", DnsFixtures.aRecords(1, "10.0.0.1"));
+        List<ZoneTransferIn.Delta> deltas = incrementalTransfer(100).getIXFR();
         assertThat(deltas).hasSize(1);
         assertThat(deltas.get(0).deletes).hasSize(1);
         assertThat(deltas.get(0).adds).hasSize(1);
     }
 
     @Test
-    void aNewApexIsTransferredAsAWhole() throws IOException, ZoneTransferException {
-        contents = ZoneContents.of(Played.ZONE, 101, Played.AUTHORITY, List.of("ns9"))
-                .put("ns9", Played.a(1, "127.0.0.1"))
+    void apexChangeForcesFullTransfer() throws IOException, ZoneTransferException {
+        contents = ZoneContents.of(DnsFixtures.ZONE, 101, DnsFixtures.AUTHORITY, List.of("ns9"))
+                .put("ns9", DnsFixtures.aRecords(1, "127.0.0.1"))
                 .build();
         server.serve(contents);
-        assertThat(incremental(100).isAXFR()).isTrue();
-        change("x", Played.a(1, "10.0.0.1"));
-        assertThat(incremental(101).isIXFR()).isTrue();
+        assertThat(incrementalTransfer(100).isAXFR()).isTrue();
+        change("x", DnsFixtures.aRecords(1, "10.0.0.1"));
+        assertThat(incrementalTransfer(101).isIXFR()).isTrue();
     }
 
     @Test
-    void byDatagramOnlyTheSerialNumber() throws IOException {
-        change("orders-rw", Played.a(1, "10.0.0.5"));
+    void transferOverUdpReturnsOnlySoa() throws IOException {
+        change("orders-rw", DnsFixtures.aRecords(1, "10.0.0.5"));
         Message query = Message.newQuery(Record.newRecord(ZONE, Type.IXFR, DClass.IN));
         query.addRecord(new SOARecord(ZONE, DClass.IN, 0, ZONE, ZONE, 100, 1, 1, 1, 1), Section.AUTHORITY);
         TSIGRecord signature = sign(query, KEY);
-        byte[] response = Objects.requireNonNull(Played.askUdp(address, query.toWire()));
+        byte[] response = Objects.requireNonNull(DnsFixtures.queryUdp(address, query.toWire()));
         Message message = new Message(response);
         assertThat(KEY.verify(message, response, signature)).isEqualTo(Rcode.NOERROR);
         assertThat(message.getSection(Section.ANSWER)).hasSize(1);
@@ -207,9 +207,9 @@ class TransferTest {
                 .isEqualTo(101);
         assertThat(message.getHeader().getFlag(Flags.AA)).isTrue();
 
-        Message whole = Message.newQuery(Record.newRecord(ZONE, Type.AXFR, DClass.IN));
-        sign(whole, KEY);
-        assertThat(new Message(Objects.requireNonNull(Played.askUdp(address, whole.toWire()))).getRcode())
+        Message axfrQuery = Message.newQuery(Record.newRecord(ZONE, Type.AXFR, DClass.IN));
+        sign(axfrQuery, KEY);
+        assertThat(new Message(Objects.requireNonNull(DnsFixtures.queryUdp(address, axfrQuery.toWire()))).getRcode())
                 .isEqualTo(Rcode.FORMERR);
     }
 
@@ -220,35 +220,35 @@ class TransferTest {
     }
 
     @Test
-    void whoMayNotCopy() {
-        assertThatThrownBy(() -> whole(null))
+    void unauthorizedTransferIsRefused() {
+        assertThatThrownBy(() -> fullTransfer(null))
                 .isInstanceOf(ZoneTransferException.class)
                 .hasMessageContaining("REFUSED");
         // A key that the server knows, and that has no right to this zone.
-        assertThatThrownBy(() -> whole(key("k2.", Played.SECRET, TSIG.HMAC_SHA512, Clock.systemUTC())))
+        assertThatThrownBy(() -> fullTransfer(key("k2.", DnsFixtures.SECRET, TSIG.HMAC_SHA512, Clock.systemUTC())))
                 .isInstanceOf(ZoneTransferException.class)
                 .hasMessageContaining("REFUSED");
-        assertThat(server.metrics().transfers().refused()).isEqualTo(2);
+        assertThat(server.metrics().transfers().rejected()).isEqualTo(2);
         assertThat(server.metrics().transfers().full()).isZero();
     }
 
     @Test
-    void networksMayCopyWithoutAKey() throws IOException, ZoneTransferException {
-        Endpoint other = Played.freeEndpoint();
-        DnsServerSettings settings = Played.settings(
+    void allowedNetworkTransfersWithoutKey() throws IOException, ZoneTransferException {
+        HostPort other = DnsFixtures.freeEndpoint();
+        DnsServerSettings settings = DnsFixtures.settings(
                 other,
-                new DnsServerSettings.Zone(List.of(), List.of(Network.parse("127.0.0.0/8")), List.of()),
+                new DnsServerSettings.Zone(List.of(), List.of(Cidr.parse("127.0.0.0/8")), List.of()),
                 new DnsServerSettings.RateLimit(0, 0, List.of()),
                 null);
-        try (AuthoritativeServer open = new AuthoritativeServer(settings, () -> new StateAge(0, 0))) {
-            open.start();
-            open.serve(contents);
+        try (AuthoritativeServer keyless = new AuthoritativeServer(settings, () -> new Staleness(0, 0))) {
+            keyless.start();
+            keyless.serve(contents);
             ZoneTransferIn in = ZoneTransferIn.newAXFR(ZONE, other.host(), other.port(), null);
             in.run();
             assertThat(texts(in.getAXFR())).contains("orders-rw.db.test. 1 A 10.0.0.1");
-            open.notCaughtUp("the log isn't read yet");
-            ZoneTransferIn again = ZoneTransferIn.newAXFR(ZONE, other.host(), other.port(), null);
-            assertThatThrownBy(again::run)
+            keyless.markNotCaughtUp("the log isn't read yet");
+            ZoneTransferIn secondTransfer = ZoneTransferIn.newAXFR(ZONE, other.host(), other.port(), null);
+            assertThatThrownBy(secondTransfer::run)
                     .isInstanceOf(ZoneTransferException.class)
                     .hasMessageContaining("SERVFAIL");
         }
@@ -256,12 +256,12 @@ class TransferTest {
 
     @Test
     void signedQueriesGetSignedAnswers() throws IOException {
-        Message query = Played.query("orders-RW.db.test.", Type.A);
+        Message query = DnsFixtures.newQuery("orders-RW.db.test.", Type.A);
         query.addRecord(new OPTRecord(1_232, 0, 0), Section.ADDITIONAL);
         TSIGRecord signature = sign(query, KEY);
         for (byte[] response : List.of(
-                Objects.requireNonNull(Played.askUdp(address, query.toWire())),
-                Played.askTcp(address, query.toWire()))) {
+                Objects.requireNonNull(DnsFixtures.queryUdp(address, query.toWire())),
+                DnsFixtures.queryTcp(address, query.toWire()))) {
             Message message = new Message(response);
             assertThat(KEY.verify(message, response, signature)).isEqualTo(Rcode.NOERROR);
             assertThat(message.getRcode()).isEqualTo(Rcode.NOERROR);
@@ -271,19 +271,19 @@ class TransferTest {
     }
 
     @Test
-    void wrongSignatures() throws IOException {
-        refused(key("unknown.", Played.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC()), Rcode.BADKEY);
-        refused(key("k1.", Played.SECRET, TSIG.HMAC_SHA512, Clock.systemUTC()), Rcode.BADKEY);
-        refused(key("k1.", "d3Jvbmcgc2VjcmV0", TSIG.HMAC_SHA256, Clock.systemUTC()), Rcode.BADSIG);
-        Clock late = Clock.offset(Clock.systemUTC(), Duration.ofSeconds(-400));
-        refused(key("k1.", Played.SECRET, TSIG.HMAC_SHA256, late), Rcode.BADTIME);
+    void badSignaturesAreRejected() throws IOException {
+        assertRejected(key("unknown.", DnsFixtures.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC()), Rcode.BADKEY);
+        assertRejected(key("k1.", DnsFixtures.SECRET, TSIG.HMAC_SHA512, Clock.systemUTC()), Rcode.BADKEY);
+        assertRejected(key("k1.", "d3Jvbmcgc2VjcmV0", TSIG.HMAC_SHA256, Clock.systemUTC()), Rcode.BADSIG);
+        Clock skewedClock = Clock.offset(Clock.systemUTC(), Duration.ofSeconds(-400));
+        assertRejected(key("k1.", DnsFixtures.SECRET, TSIG.HMAC_SHA256, skewedClock), Rcode.BADTIME);
         assertThat(server.metrics().badSignatures()).isEqualTo(4);
     }
 
-    private void refused(TSIG key, int error) throws IOException {
-        Message query = Played.query("orders-rw.db.test.", Type.A);
+    private void assertRejected(TSIG key, int error) throws IOException {
+        Message query = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
         TSIGRecord signature = sign(query, key);
-        byte[] response = Objects.requireNonNull(Played.askUdp(address, query.toWire()));
+        byte[] response = Objects.requireNonNull(DnsFixtures.queryUdp(address, query.toWire()));
         Message message = new Message(response);
         assertThat(message.getHeader().getRcode()).isEqualTo(Rcode.NOTAUTH);
         assertThat(message.getSection(Section.ANSWER)).isEmpty();
@@ -300,45 +300,45 @@ class TransferTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"nothing.test.", "orders-rw.db.test."})
-    void zonesThatAreNotOurs(String name) throws IOException {
+    void transferOfUnknownZoneGetsNotauth(String name) throws IOException {
         Message query = Message.newQuery(Record.newRecord(Name.fromConstantString(name), Type.AXFR, DClass.IN));
-        assertThat(new Message(Played.askTcp(address, query.toWire())).getRcode())
+        assertThat(new Message(DnsFixtures.queryTcp(address, query.toWire())).getRcode())
                 .isEqualTo(Rcode.NOTAUTH);
     }
 
     /** One thread refuses wrong signatures and begins all transfers. It once waited 10 s for such a client. */
     @Test
-    void aStrangerWhoReadsNoRefusalsKeepsNobodyFromACopy() throws Exception {
+    void slowUnauthenticatedClientDoesNotBlockTransfer() throws Exception {
         String name = ("a".repeat(60) + ".").repeat(4);
-        Message query = Played.query(name, Type.A);
-        sign(query, key(name, Played.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC()));
+        Message query = DnsFixtures.newQuery(name, Type.A);
+        sign(query, key(name, DnsFixtures.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC()));
         byte[] wire = query.toWire();
-        try (Socket deaf = deaf()) {
+        try (Socket slowReader = connectSlowReader()) {
             // One after the other, until the server reads no more: then the refusals have filled all buffers.
-            long refused = 0;
-            while (refused < 100_000 && refusedSoon(deaf, wire, refused)) {
-                refused++;
+            long rejectedCount = 0;
+            while (rejectedCount < 100_000 && sendAndAwaitRejection(slowReader, wire, rejectedCount)) {
+                rejectedCount++;
             }
-            assertThat(refused).isBetween(1L, 99_999L);
+            assertThat(rejectedCount).isBetween(1L, 99_999L);
             assertThat(Thread.getAllStackTraces().entrySet())
                     .filteredOn(thread -> thread.getKey().getName().startsWith("dns-signed"))
                     .isNotEmpty()
                     .noneMatch(thread -> Arrays.toString(thread.getValue()).contains("awaitUninterruptibly"));
-            assertThat(whole(KEY).get(0).getType()).isEqualTo(Type.SOA);
+            assertThat(fullTransfer(KEY).get(0).getType()).isEqualTo(Type.SOA);
         }
     }
 
-    private Socket deaf() throws IOException {
+    private Socket connectSlowReader() throws IOException {
         Socket socket = new Socket();
         socket.setReceiveBufferSize(1_024);
         socket.connect(new InetSocketAddress(address.host(), address.port()), 10_000);
         return socket;
     }
 
-    private boolean refusedSoon(Socket socket, byte[] query, long before) throws IOException {
-        Played.send(socket, query);
-        long end = System.nanoTime() + (before == 0 ? 30 : 2) * 1_000_000_000L;
-        while (server.metrics().badSignatures() == before && System.nanoTime() - end < 0) {
+    private boolean sendAndAwaitRejection(Socket socket, byte[] query, long before) throws IOException {
+        DnsFixtures.send(socket, query);
+        long deadline = System.nanoTime() + (before == 0 ? 30 : 2) * 1_000_000_000L;
+        while (server.metrics().badSignatures() == before && System.nanoTime() - deadline < 0) {
             LockSupport.parkNanos(20_000);
         }
         return server.metrics().badSignatures() > before;
@@ -346,26 +346,26 @@ class TransferTest {
 
     /** Each query of 33 bytes asks for 45 KB. */
     @Test
-    void answersThatNobodyReadsHaveOneLimitForAllConnections() throws IOException {
+    void unreadResponseLimitIsSharedByAllConnections() throws IOException {
         List<RecordData> texts = new ArrayList<>();
         for (int i = 0; i < 180; i++) {
             texts.add(new RecordData.Text(i + "x".repeat(240)));
         }
         change("large", new RecordSet(RecordType.TXT, 1, texts));
-        byte[] query = Played.query("large.db.test.", Type.TXT).toWire();
-        ByteBuffer many = ByteBuffer.allocate(400 * (2 + query.length));
-        while (many.hasRemaining()) {
-            many.putShort((short) query.length).put(query);
+        byte[] query = DnsFixtures.newQuery("large.db.test.", Type.TXT).toWire();
+        ByteBuffer queries = ByteBuffer.allocate(400 * (2 + query.length));
+        while (queries.hasRemaining()) {
+            queries.putShort((short) query.length).put(query);
         }
         List<Socket> sockets = new ArrayList<>();
         try {
             for (int i = 0; i < 30; i++) {
-                sockets.add(deaf());
-                sockets.get(i).getOutputStream().write(many.array());
+                sockets.add(connectSlowReader());
+                sockets.get(i).getOutputStream().write(queries.array());
             }
-            Played.await(
+            DnsFixtures.await(
                     "one of them is closed", () -> server.metrics().dropped().sendFailures() > 0);
-            assertThat(new Message(Played.askTcp(address, query)).getSection(Section.ANSWER))
+            assertThat(new Message(DnsFixtures.queryTcp(address, query)).getSection(Section.ANSWER))
                     .hasSize(180);
         } finally {
             for (Socket socket : sockets) {
@@ -375,7 +375,7 @@ class TransferTest {
     }
 
     @Test
-    void queriesGoOnWhileAClientDoesNotReadItsCopy() throws IOException {
+    void stalledTransferDoesNotBlockQueries() throws IOException {
         ZoneContents.Builder builder = contents.next(101);
         String text = "x".repeat(250);
         for (int i = 0; i < 20_000; i++) {
@@ -386,20 +386,21 @@ class TransferTest {
         Message query = Message.newQuery(Record.newRecord(ZONE, Type.AXFR, DClass.IN));
         sign(query, KEY);
         byte[] wire = query.toWire();
-        try (Socket lazy = new Socket()) {
-            lazy.setReceiveBufferSize(4_096);
-            lazy.connect(new InetSocketAddress(address.host(), address.port()), 10_000);
-            Played.send(lazy, wire);
-            byte[] first = Played.receive(lazy);
+        try (Socket slowReader = new Socket()) {
+            slowReader.setReceiveBufferSize(4_096);
+            slowReader.connect(new InetSocketAddress(address.host(), address.port()), 10_000);
+            DnsFixtures.send(slowReader, wire);
+            byte[] first = DnsFixtures.receive(slowReader);
             assertThat(new Message(first).getSection(Section.ANSWER)).isNotEmpty();
-            assertThat(Played.ask(address, "orders-rw.db.test.", Type.A).getSection(Section.ANSWER))
+            assertThat(DnsFixtures.resolve(address, "orders-rw.db.test.", Type.A)
+                            .getSection(Section.ANSWER))
                     .hasSize(1);
-            Message signed = Played.query("orders-rw.db.test.", Type.A);
+            Message signed = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
             sign(signed, KEY);
-            assertThat(new Message(Played.askTcp(address, signed.toWire())).getSection(Section.ANSWER))
+            assertThat(new Message(DnsFixtures.queryTcp(address, signed.toWire())).getSection(Section.ANSWER))
                     .hasSize(1);
         }
-        Played.await(
+        DnsFixtures.await(
                 "the broken transfer is told",
                 () -> server.metrics().transfers().failed() == 1);
         assertThat(server.metrics().transfers().full()).isZero();

@@ -13,29 +13,31 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ZoneContentsTest {
 
     @Test
-    void everyMistakeAtOnce() {
+    void reportsAllErrorsAtOnce() {
         TreeMap<String, List<RecordData>> byRegion = new TreeMap<>();
         byRegion.put("north", List.of());
         assertThatThrownBy(() -> ZoneContents.of(
                                 "db.test", -1, new StartOfAuthority("ns 1", "hostmaster", 0, 5, 5, 1, -1), List.of())
-                        .put("a..b", Played.a(1, "10.0.0.1"))
-                        .put("absolute.", Played.a(1, "10.0.0.1"))
-                        .put("bad", Played.a(1, "10.0.0.256"))
-                        .put("old", Played.a(-1, "10.0.0.1"))
-                        .put("empty", Played.a(1))
+                        .put("a..b", DnsFixtures.aRecords(1, "10.0.0.1"))
+                        .put("absolute.", DnsFixtures.aRecords(1, "10.0.0.1"))
+                        .put("bad", DnsFixtures.aRecords(1, "10.0.0.256"))
+                        .put("old", DnsFixtures.aRecords(-1, "10.0.0.1"))
+                        .put("empty", DnsFixtures.aRecords(1))
                         .put("none", List.of())
-                        .put("both", List.of(Played.a(1, "10.0.0.1"), Played.alias("x")))
-                        .put("double", List.of(Played.a(1, "10.0.0.1"), Played.a(1, "10.0.0.2")))
-                        .put("mixed", new RecordSet(RecordType.A, 1, Played.hosts("fd00::1")))
-                        .put("region", new RecordSet(RecordType.A, 1, Played.hosts("10.0.0.1"), byRegion))
+                        .put("both", List.of(DnsFixtures.aRecords(1, "10.0.0.1"), DnsFixtures.alias("x")))
+                        .put(
+                                "double",
+                                List.of(DnsFixtures.aRecords(1, "10.0.0.1"), DnsFixtures.aRecords(1, "10.0.0.2")))
+                        .put("mixed", new RecordSet(RecordType.A, 1, DnsFixtures.hosts("fd00::1")))
+                        .put("region", new RecordSet(RecordType.A, 1, DnsFixtures.hosts("10.0.0.1"), byRegion))
                         .put(
                                 "srv",
                                 new RecordSet(RecordType.SRV, 1, List.of(new RecordData.Service(1, 1, 70_000, "x"))))
                         .put("text", new RecordSet(RecordType.TXT, 1, List.of(new RecordData.Text("x".repeat(256)))))
-                        .put("target", Played.alias("a b"))
-                        .put("@", Played.alias("x"))
-                        .put("x.*.y", Played.a(1, "10.0.0.1"))
-                        .put("_ha-state", Played.a(1, "10.0.0.1"))
+                        .put("target", DnsFixtures.alias("a b"))
+                        .put("@", DnsFixtures.alias("x"))
+                        .put("x.*.y", DnsFixtures.aRecords(1, "10.0.0.1"))
+                        .put("_ha-state", DnsFixtures.aRecords(1, "10.0.0.1"))
                         .build())
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContainingAll(
@@ -63,33 +65,33 @@ class ZoneContentsTest {
     }
 
     @Test
-    void longNamesAndLargeSetsAreRefused() {
+    void longNamesAndLargeSetsAreRejected() {
         String label = "x".repeat(63);
-        assertThatThrownBy(() -> Played.zone(1)
+        assertThatThrownBy(() -> DnsFixtures.zone(1)
                         .next(2)
-                        .put(String.join(".", label, label, label, label), Played.a(1, "10.0.0.1"))
+                        .put(String.join(".", label, label, label, label), DnsFixtures.aRecords(1, "10.0.0.1"))
                         .build())
                 .hasMessageContaining("has 265 bytes; must have at most 255");
         String[] texts = new String[900];
         for (int i = 0; i < texts.length; i++) {
             texts[i] = "%0200d".formatted(i);
         }
-        List<RecordData> many =
+        List<RecordData> records =
                 Arrays.stream(texts).<RecordData>map(RecordData.Text::new).toList();
-        assertThatThrownBy(() -> Played.zone(1)
+        assertThatThrownBy(() -> DnsFixtures.zone(1)
                         .next(2)
-                        .put("big", new RecordSet(RecordType.TXT, 1, many))
+                        .put("big", new RecordSet(RecordType.TXT, 1, records))
                         .build())
                 .hasMessageContaining("big TXT: more than 49152 bytes");
     }
 
     @Test
-    void lettersCaseAndRepetitionsDontCount() {
-        ZoneContents contents = ZoneContents.of("DB.Test", 1, Played.AUTHORITY, List.of("ns1"))
-                .put("Orders", Played.a(1, "10.0.0.1", "10.0.0.1"))
+    void ignoresCaseAndDuplicates() {
+        ZoneContents contents = ZoneContents.of("DB.Test", 1, DnsFixtures.AUTHORITY, List.of("ns1"))
+                .put("Orders", DnsFixtures.aRecords(1, "10.0.0.1", "10.0.0.1"))
                 .build();
         assertThat(contents.origin()).isEqualTo("db.test.");
-        assertThat(contents.sets("orders").get(0).usual()).hasSize(1);
+        assertThat(contents.sets("orders").get(0).defaultRecords()).hasSize(1);
         assertThat(contents.next(2).remove("ORDERS").build().names()).isEmpty();
         assertThat(contents.names()).hasSize(1);
     }
@@ -105,7 +107,7 @@ class ZoneContentsTest {
         "0, 2147483648, false",
         "10, 4294967290, true"
     })
-    void serialNumbersGoRound(long serial, long than, boolean newer) {
-        assertThat(ZoneContents.newer(serial, than)).isEqualTo(newer);
+    void serialNumbersWrapAround(long serial, long other, boolean newer) {
+        assertThat(ZoneContents.isNewer(serial, other)).isEqualTo(newer);
     }
 }

@@ -24,10 +24,10 @@ import org.xbill.DNS.Type;
 /** The encoded zone against a plain look-up in its contents, over many changes. */
 class ZoneSnapshotTest {
 
-    private static final RegionNames NONE = new RegionNames(List.of());
+    private static final RegionNames NO_REGIONS = new RegionNames(List.of());
     private static final String[] LABELS = {"a", "b", "c", "*", "d-e", "_x"};
 
-    private static String name(Random random) {
+    private static String randomName(Random random) {
         StringBuilder name = new StringBuilder();
         int labels = 1 + random.nextInt(4);
         for (int i = 0; i < labels; i++) {
@@ -53,7 +53,7 @@ class ZoneSnapshotTest {
     }
 
     /** RFC 1034 4.3.2 and RFC 4592 3.3.1, without aliases: the sets that answer for a name; null where it doesn't exist. */
-    private static @Nullable List<RecordSet> plain(ZoneContents contents, String name) {
+    private static @Nullable List<RecordSet> referenceLookup(ZoneContents contents, String name) {
         if (exists(contents, name)) {
             return contents.sets(name);
         }
@@ -67,76 +67,77 @@ class ZoneSnapshotTest {
 
     @ParameterizedTest
     @ValueSource(longs = {11, 12, 13, 14})
-    void likeAPlainLookUp(long seed) throws IOException {
+    void matchesReferenceLookup(long seed) throws IOException {
         Random random = new Random(seed);
-        ZoneContents contents = ZoneContents.of(Played.ZONE, 1, Played.AUTHORITY, List.of("ns1"))
+        ZoneContents contents = ZoneContents.of(DnsFixtures.ZONE, 1, DnsFixtures.AUTHORITY, List.of("ns1"))
                 .build();
-        ZoneSnapshot snapshot = ZoneSnapshot.of(contents, NONE, null);
+        ZoneSnapshot snapshot = ZoneSnapshot.of(contents, NO_REGIONS, null);
         for (int step = 2; step < 150; step++) {
             ZoneContents.Builder builder = contents.next(step);
             for (int change = random.nextInt(4); change >= 0; change--) {
-                String name = name(random);
+                String name = randomName(random);
                 if (random.nextInt(3) == 0) {
                     builder.remove(name);
                 } else {
                     builder.put(
                             name,
                             random.nextBoolean()
-                                    ? List.of(Played.a(1, "10.0." + random.nextInt(3) + ".1"))
+                                    ? List.of(DnsFixtures.aRecords(1, "10.0." + random.nextInt(3) + ".1"))
                                     : List.of(
-                                            Played.a(1, "10.1.0.1", "10.1.0.2"),
+                                            DnsFixtures.aRecords(1, "10.1.0.1", "10.1.0.2"),
                                             new RecordSet(
                                                     RecordType.TXT, 1, List.of(new RecordData.Text("t" + step)))));
                 }
             }
             contents = builder.build();
-            snapshot = ZoneSnapshot.of(contents, NONE, snapshot);
+            snapshot = ZoneSnapshot.of(contents, NO_REGIONS, snapshot);
             assertThat(snapshot.size())
                     .as("seed %d, step %d: as many names as when it is encoded anew", seed, step)
-                    .isEqualTo(ZoneSnapshot.of(contents, NONE, null).size());
-            Responder responder = responder(snapshot);
+                    .isEqualTo(ZoneSnapshot.of(contents, NO_REGIONS, null).size());
+            QueryResponder responder = responder(snapshot);
             for (int i = 0; i < 40; i++) {
-                String name = name(random);
+                String name = randomName(random);
                 int type = random.nextBoolean() ? Type.A : Type.TXT;
-                compare(responder, contents, name, type, "seed " + seed + ", step " + step);
+                assertMatchesReference(responder, contents, name, type, "seed " + seed + ", step " + step);
             }
         }
     }
 
-    private static Responder responder(ZoneSnapshot snapshot) {
-        Catalog catalog = new Catalog(List.of(new Catalog.Zone(Played.ZONE, snapshot)), RegionTable.EMPTY, "");
-        return new Responder(
+    private static QueryResponder responder(ZoneSnapshot snapshot) {
+        Catalog catalog = new Catalog(List.of(new Catalog.Zone(DnsFixtures.ZONE, snapshot)), RegionTable.EMPTY, "");
+        return new QueryResponder(
                 new DnsServerMetrics(),
                 null,
                 List.of(),
                 List.of(),
                 new Cookies(new byte[16]),
                 "",
-                () -> new StateAge(0, 0),
+                () -> new Staleness(0, 0),
                 catalog);
     }
 
-    private static void compare(Responder responder, ZoneContents contents, String name, int type, String where)
+    private static void assertMatchesReference(
+            QueryResponder responder, ZoneContents contents, String name, int type, String description)
             throws IOException {
-        byte[] query = Played.query(name + "." + Played.ZONE, type).toWire();
-        byte[] out = new byte[Responder.MAX_BYTES];
+        byte[] query = DnsFixtures.newQuery(name + "." + DnsFixtures.ZONE, type).toWire();
+        byte[] out = new byte[QueryResponder.MAX_BYTES];
         int length = responder.respond(query, query.length, 0, 1, true, out);
         Message message = new Message(Arrays.copyOf(out, length));
-        List<RecordSet> sets = plain(contents, name);
+        List<RecordSet> sets = referenceLookup(contents, name);
         Set<String> expected = new TreeSet<>();
         for (RecordSet set : sets == null ? List.<RecordSet>of() : sets) {
             if (set.type().code() == type) {
-                set.usual().forEach(data -> expected.add(text(data)));
+                set.defaultRecords().forEach(data -> expected.add(text(data)));
             }
         }
         Set<String> found = new TreeSet<>();
         for (Record record : message.getSection(Section.ANSWER)) {
-            assertThat(record.getName()).isEqualTo(Name.fromConstantString(name + "." + Played.ZONE));
+            assertThat(record.getName()).isEqualTo(Name.fromConstantString(name + "." + DnsFixtures.ZONE));
             found.add(record.rdataToString());
         }
-        assertThat(found).as("%s: %s %s", where, name, Type.string(type)).isEqualTo(expected);
+        assertThat(found).as("%s: %s %s", description, name, Type.string(type)).isEqualTo(expected);
         assertThat(message.getRcode())
-                .as("%s: %s %s", where, name, Type.string(type))
+                .as("%s: %s %s", description, name, Type.string(type))
                 .isEqualTo(sets == null ? Rcode.NXDOMAIN : Rcode.NOERROR);
         assertThat(message.getSection(Section.AUTHORITY)).hasSize(expected.isEmpty() ? 1 : 0);
     }
@@ -148,16 +149,20 @@ class ZoneSnapshotTest {
     }
 
     @Test
-    void oneChangeOfManyNamesEncodesOnlyThatName() {
-        ZoneContents.Builder builder = ZoneContents.of(Played.ZONE, 1, Played.AUTHORITY, List.of("ns1"));
+    void reencodesOnlyChangedName() {
+        ZoneContents.Builder builder = ZoneContents.of(DnsFixtures.ZONE, 1, DnsFixtures.AUTHORITY, List.of("ns1"));
         for (int i = 0; i < 4_000; i++) {
-            builder.put("g" + i + "-rw", Played.a(1, "10.0." + i / 250 + "." + i % 250));
+            builder.put("g" + i + "-rw", DnsFixtures.aRecords(1, "10.0." + i / 250 + "." + i % 250));
         }
         ZoneContents contents = builder.build();
-        ZoneSnapshot before = ZoneSnapshot.of(contents, NONE, null);
+        ZoneSnapshot before = ZoneSnapshot.of(contents, NO_REGIONS, null);
 
         ZoneSnapshot after = ZoneSnapshot.of(
-                contents.next(2).put("g7-rw", Played.a(1, "10.99.0.1")).build(), NONE, before);
+                contents.next(2)
+                        .put("g7-rw", DnsFixtures.aRecords(1, "10.99.0.1"))
+                        .build(),
+                NO_REGIONS,
+                before);
 
         assertThat(after.contents.serial()).isEqualTo(2);
         assertThat(IntStream.range(0, 4_000)
@@ -167,7 +172,7 @@ class ZoneSnapshotTest {
 
     private static EncodedSet encoded(ZoneSnapshot snapshot, String name) {
         byte[] wire = WireName.of(WireName.absolute(name, snapshot.contents.origin()));
-        Node node = Objects.requireNonNull(snapshot.find(wire, 0, wire.length, WireName.hash(wire)));
-        return Objects.requireNonNull(node.first);
+        ZoneNode node = Objects.requireNonNull(snapshot.find(wire, 0, wire.length, WireName.hash(wire)));
+        return Objects.requireNonNull(node.firstSet);
     }
 }

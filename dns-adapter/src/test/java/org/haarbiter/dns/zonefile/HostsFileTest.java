@@ -7,7 +7,7 @@ import java.util.List;
 import org.haarbiter.dns.zonefile.ZoneFileSettings.Format;
 import org.junit.jupiter.api.Test;
 
-class HostsFileTest extends NamesFileContract {
+class HostsFileTest extends ManagedFileContract {
 
     @Override
     protected Format format() {
@@ -15,12 +15,12 @@ class HostsFileTest extends NamesFileContract {
     }
 
     @Override
-    protected String mark() {
+    protected String commentPrefix() {
         return "#";
     }
 
     @Override
-    protected boolean knowsTtls() {
+    protected boolean supportsTtls() {
         return false;
     }
 
@@ -28,9 +28,9 @@ class HostsFileTest extends NamesFileContract {
     protected List<String> lookup(String name) {
         List<String> addresses = new ArrayList<>();
         for (String line : lines()) {
-            String[] words = line.split("\t", -1);
-            if (!line.startsWith("#") && words.length == 2 && words[1].equals(name + ".db.test")) {
-                addresses.add(words[0].replaceFirst("^fd00(:0)+:", "fd00::"));
+            String[] tokens = line.split("\t", -1);
+            if (!line.startsWith("#") && tokens.length == 2 && tokens[1].equals(name + ".db.test")) {
+                addresses.add(tokens[0].replaceFirst("^fd00(:0)+:", "fd00::"));
             }
         }
         return addresses;
@@ -38,23 +38,23 @@ class HostsFileTest extends NamesFileContract {
 
     @Override
     protected List<String> epochTexts(String epochName) {
-        String beginning = "# epoch " + epochName + ".db.test ";
+        String prefix = "# epoch " + epochName + ".db.test ";
         return lines().stream()
-                .filter(line -> line.startsWith(beginning))
-                .map(line -> line.substring(beginning.length()))
+                .filter(line -> line.startsWith(prefix))
+                .map(line -> line.substring(prefix.length()))
                 .toList();
     }
 
     @Test
-    void theWholeBlock() {
-        published(provider(), wanted(3, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
+    void writesBlockInHostsFormat() {
+        assertPublishes(provider(), desired(3, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
         assertThat(lines())
                 .containsExactly(
                         "# BEGIN HA Arbiter db.test. (written by the masters; changes by hand in here are lost)",
                         "# epoch " + epochName() + ".db.test 3",
-                        "10.0.0.2\t" + ro() + ".db.test",
-                        "10.0.0.3\t" + ro() + ".db.test",
-                        "10.0.0.1\t" + rw() + ".db.test",
+                        "10.0.0.2\t" + readName() + ".db.test",
+                        "10.0.0.3\t" + readName() + ".db.test",
+                        "10.0.0.1\t" + writeName() + ".db.test",
                         "# END HA Arbiter db.test.");
     }
 }

@@ -6,16 +6,16 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.ServerReading.State;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.WantedNames.AddressName;
-import org.haarbiter.dns.lab.DnsServers;
-import org.haarbiter.dns.lab.PageServers;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.VerificationResult.State;
+import org.haarbiter.dns.testkit.DnsServers;
+import org.haarbiter.dns.testkit.DocumentedDnsServers;
 import org.haarbiter.dns.zonefile.ZoneFileSettings.Format;
-import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,32 +24,32 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("servers")
 class ZoneFileBindIT {
 
-    private static final Duration LIMIT = Duration.ofSeconds(10);
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     @TempDir
     Path directory;
 
     @Test
-    void changesAreServedByThePrimaryAndCopiedByTheSecondary() throws IOException {
-        Path names = directory.resolve("names");
-        publish(settings(names, List.of(), List.of()), wanted(1));
-        try (PageServers servers = PageServers.bindWithFile(directory, names)) {
+    void changesReachPrimaryAndSecondary() throws IOException {
+        Path namesFile = directory.resolve("names");
+        publish(settings(namesFile, List.of(), List.of()), desired(1));
+        try (DocumentedDnsServers servers = DocumentedDnsServers.bindWithFile(directory, namesFile)) {
             // What rndc reload does, without a control channel.
             List<String> reload = List.of(
                     "kill", "-HUP", Long.toString(servers.primaryProcess().pid()));
-            ZoneFileSettings settings = settings(names, reload, List.of(servers.primary(), servers.secondary()));
+            ZoneFileSettings settings = settings(namesFile, reload, List.of(servers.primary(), servers.secondary()));
             for (int epoch = 2; epoch <= 3; epoch++) {
-                publish(settings, wanted(epoch));
-                WantedNames wanted = wanted(epoch);
+                publish(settings, desired(epoch));
+                DesiredRecords desired = desired(epoch);
                 try (ZoneFileProvider provider = new ZoneFileProvider(settings)) {
                     DnsServers.await(
                             "both servers",
-                            () -> provider.readBack(wanted, LIMIT).stream()
-                                    .allMatch(reading -> reading.state() == State.MATCHES));
-                    assertThat(provider.readBack(wanted, LIMIT))
-                            .extracting(ServerReading::server)
+                            () -> provider.readBack(desired, TIMEOUT).stream()
+                                    .allMatch(result -> result.state() == State.MATCHES));
+                    assertThat(provider.readBack(desired, TIMEOUT))
+                            .extracting(VerificationResult::server)
                             .containsExactly(
-                                    names.toString(),
+                                    namesFile.toString(),
                                     servers.primary().toString(),
                                     servers.secondary().toString());
                 }
@@ -57,10 +57,10 @@ class ZoneFileBindIT {
         }
     }
 
-    private static ZoneFileSettings settings(Path names, List<String> reload, List<Endpoint> servers) {
+    private static ZoneFileSettings settings(Path namesFile, List<String> reload, List<HostPort> servers) {
         return new ZoneFileSettings(
-                PageServers.PAGES_ZONE,
-                names,
+                DocumentedDnsServers.DOCUMENTED_ZONE,
+                namesFile,
                 Format.ZONE,
                 "ns1.db.example. hostmaster.db.example.",
                 reload,
@@ -68,17 +68,17 @@ class ZoneFileBindIT {
                 servers);
     }
 
-    private static WantedNames wanted(int epoch) {
-        return new WantedNames(
+    private static DesiredRecords desired(int epoch) {
+        return new DesiredRecords(
                 "orders",
                 epoch,
                 "_ha-epoch.orders",
                 List.of(new AddressName("orders-rw", List.of("10.0.0." + epoch), 1)));
     }
 
-    private static void publish(ZoneFileSettings settings, WantedNames wanted) {
+    private static void publish(ZoneFileSettings settings, DesiredRecords desired) {
         try (ZoneFileProvider provider = new ZoneFileProvider(settings)) {
-            PublishOutcome outcome = provider.publish(wanted, LIMIT);
+            PublishOutcome outcome = provider.publish(desired, TIMEOUT);
             assertThat(outcome.result()).as(outcome.detail()).isEqualTo(Result.PUBLISHED);
         }
     }

@@ -21,7 +21,7 @@ import org.xbill.DNS.SOARecord;
 import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
-class ZoneFileTest extends NamesFileContract {
+class ZoneFileTest extends ManagedFileContract {
 
     @Override
     protected Format format() {
@@ -29,15 +29,15 @@ class ZoneFileTest extends NamesFileContract {
     }
 
     @Override
-    protected String mark() {
+    protected String commentPrefix() {
         return ";";
     }
 
     private List<Record> records(String name) {
         List<Record> found = new ArrayList<>();
         if (Files.exists(file())) {
-            try (Master master = new Master(file().toString(), Name.fromConstantString("db.test."), 60)) {
-                for (Record record = master.nextRecord(); record != null; record = master.nextRecord()) {
+            try (Master parser = new Master(file().toString(), Name.fromConstantString("db.test."), 60)) {
+                for (Record record = parser.nextRecord(); record != null; record = parser.nextRecord()) {
                     if (record.getName().toString().equals(name)) {
                         found.add(record);
                     }
@@ -65,30 +65,30 @@ class ZoneFileTest extends NamesFileContract {
     }
 
     @Test
-    void theSerialNumberGrowsWithEachChangeAndByTheClock() {
-        Instant began = Instant.ofEpochSecond(1_800_000_000);
-        assertThat(serialAfter(began, wanted(1, "10.0.0.1"))).isEqualTo(1_800_000_000);
-        assertThat(serialAfter(began, wanted(2, "10.0.0.2"))).isEqualTo(1_800_000_001);
-        assertThat(serialAfter(began, wanted(2, "10.0.0.2"))).isEqualTo(1_800_000_001);
-        assertThat(serialAfter(began.minusSeconds(99), wanted(3, "10.0.0.3"))).isEqualTo(1_800_000_002);
-        assertThat(serialAfter(began.plusSeconds(60), wanted(4, "10.0.0.4"))).isEqualTo(1_800_000_060);
+    void serialIncreasesWithChangesAndClock() {
+        Instant start = Instant.ofEpochSecond(1_800_000_000);
+        assertThat(serialAfter(start, desired(1, "10.0.0.1"))).isEqualTo(1_800_000_000);
+        assertThat(serialAfter(start, desired(2, "10.0.0.2"))).isEqualTo(1_800_000_001);
+        assertThat(serialAfter(start, desired(2, "10.0.0.2"))).isEqualTo(1_800_000_001);
+        assertThat(serialAfter(start.minusSeconds(99), desired(3, "10.0.0.3"))).isEqualTo(1_800_000_002);
+        assertThat(serialAfter(start.plusSeconds(60), desired(4, "10.0.0.4"))).isEqualTo(1_800_000_060);
         SOARecord soa = (SOARecord) records("db.test.").get(0);
         assertThat(soa.getHost()).hasToString("ns1.db.test.");
         assertThat(soa.getAdmin()).hasToString("hostmaster.db.test.");
         assertThat(soa.getMinimum()).as("no such name is forgotten soon").isEqualTo(2);
     }
 
-    private long serialAfter(Instant now, org.haarbiter.dns.WantedNames wanted) {
+    private long serialAfter(Instant now, org.haarbiter.dns.DesiredRecords desired) {
         ZoneFileSettings settings = new ZoneFileSettings(
                 "db.test", file(), Format.ZONE, "ns1.db.test. hostmaster.db.test.", List.of(), 2_000, List.of());
         try (ZoneFileProvider provider = new ZoneFileProvider(settings, Clock.fixed(now, ZoneOffset.UTC))) {
-            published(provider, wanted);
+            assertPublishes(provider, desired);
         }
         return ((SOARecord) records("db.test.").get(0)).getSerial();
     }
 
     @Test
-    void allMistakesAreToldAtOnce() {
+    void reportsAllSettingsErrorsAtOnce() {
         assertThatThrownBy(
                         () -> new ZoneFileSettings("a..b", Path.of("/"), Format.HOSTS, "ns1", List.of(), 5, List.of()))
                 .isInstanceOf(IllegalArgumentException.class)

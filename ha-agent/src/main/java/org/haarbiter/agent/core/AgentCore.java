@@ -3,107 +3,115 @@ package org.haarbiter.agent.core;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Traits;
-import org.haarbiter.words.Acknowledgements;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.EpochStamp;
-import org.haarbiter.words.Fitness;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Guard;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Leases;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.Role;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.Leases;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The agent's decision logic. It takes the engine's observations and the leader's goal, and says which command the engine needs
- * next. Confined to one thread, except for {@link #permitted}, {@link #permissionNanos} and {@link #patienceNanos}. Times are
+ * next. Confined to one thread, except for {@link #hasLease}, {@link #leaseRemainingNanos} and {@link #graceNanos}. Times are
  * monotonic nanoseconds of this machine.
  */
 public final class AgentCore {
     /** Marks a server that has lost something. It replaces the ID of the server process whose history was whole. */
     public static final String LOST = "lost";
 
-    private final Identity identity;
-    private final Sighting.Speaker speaker;
-    private final Traits traits;
-    private final Clocks clocks;
+    private final MemberIdentity identity;
+    private final MemberReport.Identity reportIdentity;
+    private final EngineCapabilities capabilities;
+    private final ClockSample clock;
     private final long session;
 
-    private final Dialogue dialogue;
+    private final HeartbeatTracker heartbeats;
     private final WriteLease lease;
-    private final Fences fences;
-    private final History history;
-    private final Steps steps;
-    private final Promises promises;
-    private final Peers peers;
-    private final Told told = new Told();
-    private final Probes probes = new Probes();
+    private final FencingPolicy fencing;
+    private final DataCompleteness completeness;
+    private final Reconciler reconciler;
+    private final PeerLeaseGrantor grantor;
+    private final PeerLeaseRequester requester;
+    private final LastReport lastReport = new LastReport();
+    private final ProbeFreshness probes = new ProbeFreshness();
 
     /** The server as it was last seen; null while this agent has never reached it, so that nothing can be judged or commanded. */
-    private @Nullable Observation seen;
+    private @Nullable Observation lastObservation;
 
     /** The observation that says why the server was never reached; null before the first probe, and once the server was reached. */
-    private @Nullable Observation unreached;
+    private @Nullable Observation failedObservation;
 
     private @Nullable Goal goal;
     private EpochStamp stamp;
-    private String deadInstance = "";
-    private String deathEvidence = "";
+    private String exitedInstance = "";
+    private String exitEvidence = "";
 
-    private String surplus = "";
+    private String errantTransactions = "";
 
     /**
      * Creates the core of a new agent.
      *
      * @param session a number that is drawn anew at each start
-     * @param stored the newest stamp that an earlier agent of this member accepted; {@link EpochStamp#NONE} if the member was never adopted
-     * @param heldUntilNanos the end of the lease that an earlier agent held when it stopped in good order;
+     * @param storedStamp the newest stamp that an earlier agent of this member accepted; {@link EpochStamp#NONE} if the member was never adopted
+     * @param leaseEndNanos the end of the lease that an earlier agent held when it stopped in good order;
      *     {@link Long#MIN_VALUE} if it isn't known
-     * @param wholeInstance the server process that an earlier agent knew to hold everything it ever acknowledged; empty for none,
+     * @param completeInstance the server process that an earlier agent knew to hold everything it ever acknowledged; empty for none,
      *     {@link #LOST} if the server has lost something
      */
     public AgentCore(
-            Identity identity,
-            Traits traits,
-            AgentLimits limits,
+            MemberIdentity identity,
+            EngineCapabilities capabilities,
+            AgentTimeouts timeouts,
             long session,
-            EpochStamp stored,
-            long heldUntilNanos,
-            String wholeInstance,
+            EpochStamp storedStamp,
+            long leaseEndNanos,
+            String completeInstance,
             long nowNanos) {
-        long knownEpoch = stored.epoch();
-        this.stamp = stored;
+        long knownEpoch = storedStamp.epoch();
+        this.stamp = storedStamp;
         this.identity = identity;
-        this.speaker = new Sighting.Speaker(
+        this.reportIdentity = new MemberReport.Identity(
                 identity.group(),
                 identity.member(),
                 identity.site(),
-                traits.name(),
-                traits.positionKind(),
+                capabilities.name(),
+                capabilities.positionKind(),
                 identity.address());
-        this.traits = traits;
-        this.clocks = new Clocks(limits);
+        this.capabilities = capabilities;
+        this.clock = new ClockSample(timeouts);
         this.session = session;
-        this.dialogue = new Dialogue(session, AgentLimits.nanos(limits.leaseMillis()));
-        this.lease = new WriteLease(limits);
-        this.fences = new Fences(limits, traits, lease, knownEpoch, heldUntilNanos, nowNanos);
-        this.peers = new Peers(identity, session, dialogue, lease);
-        this.history = new History(traits, knownEpoch, wholeInstance);
+        this.heartbeats = new HeartbeatTracker(session, AgentTimeouts.nanos(timeouts.leaseMillis()));
+        this.lease = new WriteLease(timeouts);
+        this.fencing = new FencingPolicy(timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
+        this.requester = new PeerLeaseRequester(identity, session, heartbeats, lease);
+        this.completeness = new DataCompleteness(capabilities, knownEpoch, completeInstance);
         // The agent of a cluster cannot close the HTTP connections to its nodes.
         ClientEviction eviction = new ClientEviction(
-                traits.positionKind().streamed() ? 0 : limits.clientEvictionMillis(), knownEpoch > 0);
-        this.steps =
-                new Steps(traits, limits, dialogue, lease, fences, history, eviction, heldUntilNanos != Long.MIN_VALUE);
-        boolean commitsMayWait = traits.positionKind().acknowledgersLimit() > 0;
-        long longest = limits.leaseMillis() + (commitsMayWait ? Leases.closingMillis(limits.leaseMillis()) : 0);
-        this.promises = new Promises(identity, limits, longest, knownEpoch, nowNanos);
+                capabilities.positionKind().streamed() ? 0 : timeouts.clientEvictionMillis(), knownEpoch > 0);
+        this.reconciler = new Reconciler(
+                capabilities,
+                timeouts,
+                heartbeats,
+                lease,
+                fencing,
+                completeness,
+                eviction,
+                leaseEndNanos != Long.MIN_VALUE);
+        boolean commitsMayWait = capabilities.positionKind().maxRequiredAcks() > 0;
+        long maxLeaseMillis =
+                timeouts.leaseMillis() + (commitsMayWait ? Leases.fencingMillis(timeouts.leaseMillis()) : 0);
+        this.grantor = new PeerLeaseGrantor(identity, timeouts, maxLeaseMillis, knownEpoch, nowNanos);
     }
 
     // The server.
@@ -111,100 +119,101 @@ public final class AgentCore {
     /**
      * Takes the result of the engine's probe of the server.
      *
-     * @param began when the probe began: later events may not show in it
+     * @param startNanos when the probe began: later events may not show in it
      */
-    public void observed(Observation observation, long began) {
+    public void onObservation(Observation observation, long startNanos) {
         if (observation.instance().isEmpty()) {
             // It names no process: there is none that could have been restarted, have ended, or be told anything.
-            unreached = seen == null ? observation : null;
+            failedObservation = lastObservation == null ? observation : null;
             return;
         }
-        Observation news = probes.news(observation, began, seen);
-        if (news != null) {
-            observed(news, began, Probes.askedNanos(news, began));
+        Observation fresh = probes.merge(observation, startNanos, lastObservation);
+        if (fresh != null) {
+            onObservation(fresh, startNanos, ProbeFreshness.requestedNanos(fresh, startNanos));
         }
     }
 
     /**
      * Takes an observation of the server, from a probe or from a step.
      *
-     * @param shows the time up to which the effects of finished steps show in the observation
+     * @param effectiveNanos the time up to which the effects of finished steps show in the observation
      */
-    private void observed(Observation observation, long began, long shows) {
-        Observation before = seen;
-        if (observation.instance().equals(deadInstance) && observation.state() != ServerState.DEAD) {
+    private void onObservation(Observation observation, long startNanos, long effectiveNanos) {
+        Observation before = lastObservation;
+        if (observation.instance().equals(exitedInstance) && observation.state() != ServerState.DEAD) {
             // The look began before the process was seen to end.
             return;
         }
-        probes.took(observation, began);
-        if (observation.told()) {
-            dialogue.looked(probes.toldNanos());
+        probes.recordProbe(observation, startNanos);
+        if (observation.fullResponse()) {
+            heartbeats.recordProbe(probes.fullResponseNanos());
         }
         if (before != null) {
-            history.compare(before, observation);
+            completeness.detectLoss(before, observation);
         }
-        seen = observation;
-        unreached = null;
+        lastObservation = observation;
+        failedObservation = null;
         if (before != null) {
-            changed(before, observation, began);
+            onChange(before, observation, startNanos);
         }
-        fences.seen(observation, before != null && !before.instance().equals(observation.instance()), began);
-        if (Fences.takesCommands(observation)) {
-            steps.seen(before, observation, goal, probes.answeredNanos(), shows);
-            history.seen(before, observation, goal);
+        fencing.onObservation(
+                observation, before != null && !before.instance().equals(observation.instance()), startNanos);
+        if (FencingPolicy.acceptsCommands(observation)) {
+            reconciler.onObservation(before, observation, goal, probes.respondedNanos(), effectiveNanos);
+            completeness.onObservation(before, observation, goal);
         }
     }
 
-    private void changed(Observation before, Observation now, long began) {
+    private void onChange(Observation before, Observation after, long startNanos) {
         if (!before.instance().isEmpty()
-                && !now.instance().isEmpty()
-                && !before.instance().equals(now.instance())) {
-            dialogue.processChanged();
-            closed();
-            steps.forget();
-            history.restarted();
+                && !after.instance().isEmpty()
+                && !before.instance().equals(after.instance())) {
+            heartbeats.onProcessChanged();
+            onProcessGone();
+            reconciler.reset();
+            completeness.onRestart();
         }
-        if (before.standsBy() != now.standsBy()) {
-            steps.speakerChanged();
-            if (!now.standsBy()) {
-                promises.takenOver(began);
+        if (before.isStandby() != after.isStandby()) {
+            reconciler.onActiveAgentChanged();
+            if (!after.isStandby()) {
+                grantor.onTakeover(startNanos);
             }
         }
-        if (now.state() == ServerState.DEAD && before.state() != ServerState.DEAD) {
-            closed();
+        if (after.state() == ServerState.DEAD && before.state() != ServerState.DEAD) {
+            onProcessGone();
         }
     }
 
     /** Records that the previous server process can't write any more. */
-    private void closed() {
-        steps.dead();
-        lease.forget();
+    private void onProcessGone() {
+        reconciler.onProcessExit();
+        lease.reset();
     }
 
     /** Records that the server's process has ended or is ending. The process watch reports this before any probe could tell. */
-    public void died(String instance, String evidence) {
-        Observation last = seen;
-        if (last == null || !last.instance().equals(instance) || deadInstance.equals(instance)) {
+    public void onProcessExit(String instance, String evidence) {
+        Observation last = lastObservation;
+        if (last == null || !last.instance().equals(instance) || exitedInstance.equals(instance)) {
             return;
         }
-        deadInstance = instance;
-        deathEvidence = evidence;
-        dialogue.processChanged();
-        closed();
-        seen = last.inState(ServerState.DEAD, evidence, last.sourceHeardMillis());
+        exitedInstance = instance;
+        exitEvidence = evidence;
+        heartbeats.onProcessChanged();
+        onProcessGone();
+        lastObservation = last.withState(ServerState.DEAD, evidence, last.sourceLastSeenMillis());
     }
 
     /**
      * True once the server was probed; before that there is nothing to report. If the server wasn't reached, the masters are told why:
-     * see {@link Sighting#reached}.
+     * see {@link MemberReport#serverReached}.
      */
-    public boolean looked() {
-        return seen != null || unreached != null;
+    public boolean hasProbed() {
+        return lastObservation != null || failedObservation != null;
     }
 
     /** The reason why the server was never reached since this agent's start; null if it was reached, or wasn't probed yet. */
-    public @Nullable String unreachedBecause() {
-        Observation last = unreached;
+    public @Nullable String unreachableReason() {
+        Observation last = failedObservation;
         return last == null ? null : last.detail();
     }
 
@@ -212,67 +221,69 @@ public final class AgentCore {
      * True if the server must be probed with the heartbeat that is due. While all is as it shall be, only every second heartbeat has a
      * probe. A probe costs more than a heartbeat, and the end of the process is noticed without a probe.
      */
-    public boolean lookDue() {
-        return !atRest() || dialogue.sequence() % 2 == 0;
+    public boolean isProbeDue() {
+        return !isSteady() || heartbeats.sequence() % 2 == 0;
     }
 
-    private boolean atRest() {
-        Observation server = seen;
-        Goal wish = goal;
-        if (server == null || wish == null || server.state() != ServerState.RUNNING) {
+    private boolean isSteady() {
+        Observation server = lastObservation;
+        Goal currentGoal = goal;
+        if (server == null || currentGoal == null || server.state() != ServerState.RUNNING) {
             return false;
         }
-        if (server.standsBy()) {
+        if (server.isStandby()) {
             return true;
         }
-        boolean there = switch (wish.role()) {
-            case PRIMARY -> steps.hold().openEpoch() == wish.epoch() && server.writable();
-            case REPLICA -> Steps.follows(server, wish) && history.complete();
+        boolean converged = switch (currentGoal.role()) {
+            case PRIMARY -> reconciler.state().writableEpoch() == currentGoal.epoch() && server.writable();
+            case REPLICA -> Reconciler.replicatesFromSource(server, currentGoal) && completeness.isComplete();
             case FENCED, SEALED, DRAINED, KILLED, REBUILT, OBSERVE -> false;
         };
-        return there && steps.rest();
+        return converged && reconciler.isSteady();
     }
 
     /** The state of the server's history that this member's next agent must know; empty if that agent may keep what it knows. */
-    public String wholeHistory() {
-        return history.told(seen);
+    public String completenessMarker() {
+        return completeness.marker(lastObservation);
     }
 
     /** Records that the data which only this server held was saved. The sentence is for the switch log. */
-    public void surplusKept(String sentence) {
-        surplus = sentence;
+    public void recordErrantExport(String message) {
+        errantTransactions = message;
     }
 
-    /** The server's health, without the lease, which ends by the clock: see {@link #permitted}. Null before the first probe. */
+    /** The server's health, without the lease, which ends by the clock: see {@link #hasLease}. Null before the first probe. */
     public @Nullable ServerHealth health() {
-        Observation server = seen;
-        return server == null ? null : ServerHealth.of(server, probes, goal, steps, history);
+        Observation server = lastObservation;
+        return server == null ? null : ServerHealth.of(server, probes, goal, reconciler, completeness);
     }
 
     // The masters.
 
     /** True if something has changed since the last heartbeat that a leader may be waiting for. The next heartbeat should then go early. */
-    public boolean tellsMore() {
-        return told.lacks(sighting(), awaited(), probes.beganNanos());
+    public boolean hasUnreportedChange() {
+        return lastReport.isOutdated(report(), isPositionAwaited(), probes.probeStartNanos());
     }
 
     /**
      * True if a switch waits for this server's position, or for what the server hears of its stream. The server must then be probed
      * again as soon as a probe has ended.
      */
-    public boolean awaited() {
-        Goal wish = goal;
-        return wish != null
-                && ((wish.role() == Role.REPLICA && !wish.upTo().isEmpty())
-                        || (wish.role() == Role.SEALED && traits.positionKind().streamed()));
+    public boolean isPositionAwaited() {
+        Goal currentGoal = goal;
+        return currentGoal != null
+                && ((currentGoal.role() == TargetRole.REPLICA
+                                && !currentGoal.targetPosition().isEmpty())
+                        || (currentGoal.role() == TargetRole.SEALED
+                                && capabilities.positionKind().streamed()));
     }
 
     /** The next heartbeat, which must be sent at once. A heartbeat that is due goes to every master, an early one at least to the leader. */
     public Heartbeat heartbeat(long nowNanos) {
-        long sequence = dialogue.beat(nowNanos);
-        Sighting now = sighting();
-        told.tell(now, probes.beganNanos());
-        return new Heartbeat(session, sequence, dialogue.lookAnswered(), now);
+        long sequence = heartbeats.recordSent(nowNanos);
+        MemberReport report = report();
+        lastReport.update(report, probes.probeStartNanos());
+        return new Heartbeat(session, sequence, heartbeats.probedAfterSequence(), report);
     }
 
     /**
@@ -280,43 +291,43 @@ public final class AgentCore {
      *
      * @param nowNanos the present time; a probe that begins from now on shows what the server did after this answer
      */
-    public void answered(Answer answer, long nowNanos) {
-        Goal wish = answer.goal();
-        Goal present = goal;
-        if (!dialogue.counts(answer, present)) {
+    public void onResponse(HeartbeatResponse response, long nowNanos) {
+        Goal newGoal = response.goal();
+        Goal currentGoal = goal;
+        if (!heartbeats.isAcceptable(response, currentGoal)) {
             return;
         }
-        dialogue.accepted(answer, nowNanos);
-        if (present == null || present.role() != wish.role() || present.epoch() != wish.epoch()) {
-            steps.goalChanged(wish);
+        heartbeats.recordResponse(response, nowNanos);
+        if (currentGoal == null || currentGoal.role() != newGoal.role() || currentGoal.epoch() != newGoal.epoch()) {
+            reconciler.onGoalChanged(newGoal);
         }
-        if (wish.role() == Role.OBSERVE) {
-            history.toldToObserve();
-        } else if (present == null && wish.role() != Role.PRIMARY) {
-            promises.memberBeforeStart();
+        if (newGoal.role() == TargetRole.OBSERVE) {
+            completeness.onObserveGoal();
+        } else if (currentGoal == null && newGoal.role() != TargetRole.PRIMARY) {
+            grantor.assumeEarlierGrant();
         }
-        peers.leaderAnswered();
-        if (wish.role() == Role.REPLICA) {
+        requester.onLeaderResponse();
+        if (newGoal.role() == TargetRole.REPLICA) {
             // The log has it.
-            surplus = "";
+            errantTransactions = "";
         }
-        goal = wish;
-        if (wish.stamp().isAfter(stamp)) {
-            stamp = wish.stamp();
+        goal = newGoal;
+        if (newGoal.stamp().isAfter(stamp)) {
+            stamp = newGoal.stamp();
         }
-        if (wish.role() == Role.DRAINED || wish.role() == Role.KILLED) {
+        if (newGoal.role() == TargetRole.DRAINED || newGoal.role() == TargetRole.KILLED) {
             // Draining must end by when the permission does: the leader counts on it where it loses sight of this
             // member.
             return;
         }
-        if (wish.role() != Role.PRIMARY) {
-            lease.end();
+        if (newGoal.role() != TargetRole.PRIMARY) {
+            lease.revoke();
             return;
         }
-        fences.primary(wish);
-        long sentNanos = dialogue.sentNanos(answer.sequence());
+        fencing.onPrimaryGoal(newGoal);
+        long sentNanos = heartbeats.sentNanos(response.sequence());
         if (sentNanos != Long.MIN_VALUE) {
-            lease.extend(wish.epoch(), sentNanos + AgentLimits.nanos(wish.leaseMillis()));
+            lease.extend(newGoal.epoch(), sentNanos + AgentTimeouts.nanos(newGoal.leaseMillis()));
         }
     }
 
@@ -331,10 +342,10 @@ public final class AgentCore {
      * Takes evidence from outside the state directory that an earlier agent managed this server process. A writable server is then
      * fenced unless a leader confirms it in time. Evidence for another process than the current one is ignored.
      */
-    public void adoptedEarlier(String instance) {
-        Observation server = seen;
+    public void markPreviouslyAdopted(String instance) {
+        Observation server = lastObservation;
         if (server != null && server.instance().equals(instance)) {
-            fences.adoptedEarlier();
+            fencing.markPreviouslyAdopted();
         }
     }
 
@@ -342,31 +353,31 @@ public final class AgentCore {
      * Takes the time from which the lease of an earlier agent that crashed is counted. Without it, the lease is counted from the creation
      * of this core, which comes late after a slow startup. Has no effect if the earlier agent handed over its lease.
      */
-    public void lastRenewalBefore(long nanos) {
-        fences.lastRenewalBefore(nanos);
+    public void setLastRenewalBound(long nanos) {
+        fencing.setLastRenewalBound(nanos);
     }
 
     /** The agent's disk holds this epoch now. */
-    public void remembered(long epoch) {
-        promises.remembered(epoch);
+    public void onEpochPersisted(long epoch) {
+        grantor.onEpochPersisted(epoch);
     }
 
     /**
      * Answers another member's agent that asks for a lease. The answer must be sent at once.
      *
-     * @param at tests whether the asking agent is known to be at a given host
+     * @param isAtHost tests whether the asking agent is known to be at a given host
      */
-    public PeerAnswer asked(PeerRequest request, Predicate<String> at, long nowNanos) {
-        Observation server = seen;
-        return server != null && server.standsBy()
-                ? new PeerAnswer(
+    public PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost, long nowNanos) {
+        Observation server = lastObservation;
+        return server != null && server.isStandby()
+                ? new PeerLeaseResponse(
                         identity.member(),
                         request.session(),
                         request.round(),
-                        promises.rememberedEpoch(),
+                        grantor.persistedEpoch(),
                         false,
                         "another agent of " + identity.member() + " speaks for it")
-                : promises.answer(request, at, goal, nowNanos);
+                : grantor.respond(request, isAtHost, goal, nowNanos);
     }
 
     /**
@@ -374,35 +385,37 @@ public final class AgentCore {
      *
      * @return the request, which must be sent to all {@link Goal#peers} at once; null if no peer need be asked
      */
-    public @Nullable PeerRequest peerRequest(long nowNanos) {
-        Goal wish = goal;
-        Observation server = seen;
-        if (wish == null || server == null || server.standsBy()) {
+    public @Nullable PeerLeaseRequest peerRequest(long nowNanos) {
+        Goal currentGoal = goal;
+        Observation server = lastObservation;
+        if (currentGoal == null || server == null || server.isStandby()) {
             return null;
         }
-        boolean open = steps.hold().openEpoch() == wish.epoch() && Fences.takesCommands(server) && server.writable();
-        return peers.request(wish, open, fences.closingNanos(), nowNanos);
+        boolean writable = reconciler.state().writableEpoch() == currentGoal.epoch()
+                && FencingPolicy.acceptsCommands(server)
+                && server.writable();
+        return requester.startRound(currentGoal, writable, fencing.fenceGraceNanos(), nowNanos);
     }
 
     /** A peer has answered. */
-    public void peerAnswered(PeerAnswer answer) {
-        Goal wish = goal;
-        long began = wish == null ? Long.MIN_VALUE : peers.answered(answer, wish);
-        if (wish != null && began != Long.MIN_VALUE) {
-            lease.extend(wish.epoch(), began + AgentLimits.nanos(wish.leaseMillis()));
+    public void onPeerResponse(PeerLeaseResponse response) {
+        Goal currentGoal = goal;
+        long roundStartNanos = currentGoal == null ? Long.MIN_VALUE : requester.onResponse(response, currentGoal);
+        if (currentGoal != null && roundStartNanos != Long.MIN_VALUE) {
+            lease.extend(currentGoal.epoch(), roundStartNanos + AgentTimeouts.nanos(currentGoal.leaseMillis()));
         }
     }
 
     // The permission to write.
 
     /** True while writes may be opened under the epoch. Any thread. */
-    public boolean permitted(long epoch, long nowNanos) {
+    public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);
     }
 
-    /** How long {@link #permitted} stays true for some epoch without a further answer, in ns; 0 if it isn't true now. Any thread. */
-    public long permissionNanos(long nowNanos) {
-        return lease.leftNanos(nowNanos);
+    /** How long {@link #hasLease} stays true for some epoch without a further answer, in ns; 0 if it isn't true now. Any thread. */
+    public long leaseRemainingNanos(long nowNanos) {
+        return lease.remainingNanos(nowNanos);
     }
 
     /**
@@ -410,34 +423,34 @@ public final class AgentCore {
      * before this server's lease ends. If its commits wait for acknowledgements, no other member is promoted before those stop. Any
      * thread.
      */
-    public long patienceNanos(long nowNanos) {
-        return fences.patienceNanos(nowNanos);
+    public long graceNanos(long nowNanos) {
+        return fencing.graceNanos(nowNanos);
     }
 
     /** The end of the lease under which the server may be left open at a stop; {@link Long#MIN_VALUE} if there is none. */
-    public long heldUntilNanos() {
-        return fences.heldUntilNanos(goal);
+    public long leaseEndNanos() {
+        return fencing.leaseEndNanos(goal);
     }
 
     // The commands.
 
     /**
      * The step that the engine shall take now; null for none. A {@link Step.Fence} may come while another step runs; every other
-     * step comes only when none runs. Each step that is returned must be ended by {@link #ended}.
+     * step comes only when none runs. Each step that is returned must be ended by {@link #onStepFinished}.
      *
-     * @param wallMillis the wall clock, only to notice that the machine was suspended
+     * @param timestampMillis the wall clock, only to notice that the machine was suspended
      */
-    public @Nullable Step next(long nowNanos, long wallMillis) {
-        if (clocks.turn(nowNanos, wallMillis)) {
-            lease.forget();
+    public @Nullable Step nextStep(long nowNanos, long timestampMillis) {
+        if (clock.update(nowNanos, timestampMillis)) {
+            lease.reset();
             // What was sent before is older than this clock says: an answer that lay waiting gives no permission.
-            dialogue.forgetSent();
-            peers.forgetAsked();
+            heartbeats.clearSent();
+            requester.clearRounds();
         }
-        Observation server = seen;
-        return server == null || (server.standsBy() && Fences.takesCommands(server))
+        Observation server = lastObservation;
+        return server == null || (server.isStandby() && FencingPolicy.acceptsCommands(server))
                 ? null
-                : steps.next(server, probes.toldNanos(), goal, nowNanos);
+                : reconciler.nextStep(server, probes.fullResponseNanos(), goal, nowNanos);
     }
 
     /**
@@ -445,23 +458,23 @@ public final class AgentCore {
      *
      * @param problem a sentence where it failed; null where it succeeded
      */
-    public void ended(Step step, @Nullable String problem, long nowNanos) {
-        Observation server = seen;
-        steps.ended(step, problem, server == null || server.state() == ServerState.DEAD, nowNanos);
+    public void onStepFinished(Step step, @Nullable String problem, long nowNanos) {
+        Observation server = lastObservation;
+        reconciler.onStepFinished(step, problem, server == null || server.state() == ServerState.DEAD, nowNanos);
     }
 
     /**
      * Records that a step has succeeded, and has probed the server after its work.
      *
-     * @param began when the step began; the probe counts as later than any answer that came before then
+     * @param startNanos when the step began; the probe counts as later than any answer that came before then
      */
-    public void ended(Step step, Observation after, long began, long nowNanos) {
-        ended(step, null, nowNanos);
-        Observation before = seen;
+    public void onStepFinished(Step step, Observation after, long startNanos, long nowNanos) {
+        onStepFinished(step, null, nowNanos);
+        Observation before = lastObservation;
         // The server may have been restarted, and looked at, since the step's work was done.
         if (before != null && before.instance().equals(after.instance())) {
-            probes.shown(nowNanos);
-            observed(after.late(0), began, nowNanos);
+            probes.recordStepProbe(nowNanos);
+            onObservation(after.withAge(0), startNanos, nowNanos);
         }
     }
 
@@ -472,66 +485,73 @@ public final class AgentCore {
      *     It also holds if its lease outlasts a restart of its agent, and the masters had a lease's time to hear that it is open
      */
     public Step.@Nullable Fence fenceBeforeStop(long nowNanos) {
-        Observation server = seen;
-        return server == null || server.state() == ServerState.DEAD || server.standsBy()
+        Observation server = lastObservation;
+        return server == null || server.state() == ServerState.DEAD || server.isStandby()
                 ? null
-                : steps.beforeStop(server, probes.toldNanos(), goal, nowNanos);
+                : reconciler.fenceBeforeStop(server, probes.fullResponseNanos(), goal, nowNanos);
     }
 
-    /** The next time at which {@link #next} may have a step although nothing has happened; {@link Long#MAX_VALUE} for never. */
+    /** The next time at which {@link #nextStep} may have a step although nothing has happened; {@link Long#MAX_VALUE} for never. */
     public long deadlineNanos(long nowNanos) {
-        Hold hold = steps.hold();
-        long fence = hold.openEpoch() > 0 || hold.opening() ? lease.fenceNanos() : Long.MAX_VALUE;
-        long retry = steps.retryNanos();
+        EnforcementState state = reconciler.state();
+        long fenceNanos = state.writableEpoch() > 0 || state.enablingWrites() ? lease.fenceNanos() : Long.MAX_VALUE;
+        long retryNanos = reconciler.retryNanos();
         // What has passed was looked at when it came: whoever waited for it would wait no more.
-        long step = Math.min(fence > nowNanos ? fence : Long.MAX_VALUE, retry > nowNanos ? retry : Long.MAX_VALUE);
-        return Math.min(step, promises.endNanos(nowNanos));
+        long stepNanos = Math.min(
+                fenceNanos > nowNanos ? fenceNanos : Long.MAX_VALUE,
+                retryNanos > nowNanos ? retryNanos : Long.MAX_VALUE);
+        return Math.min(stepNanos, grantor.endNanos(nowNanos));
     }
 
     /** The sighting that is reported to the masters. */
-    public Sighting sighting() {
-        Observation server = seen != null ? seen : unreached;
+    public MemberReport report() {
+        Observation server = lastObservation != null ? lastObservation : failedObservation;
         if (server == null) {
-            server = Observation.unseen(ServerState.UNKNOWN, "not looked at yet", "");
+            server = Observation.ofState(ServerState.UNKNOWN, "not looked at yet", "");
         }
         List<Problem> problems = new ArrayList<>(server.problems());
-        Problem failure = steps.failure();
+        Problem failure = reconciler.failure();
         if (failure != null) {
             problems.add(failure);
         }
-        problems.addAll(steps.drifts(clocks.nanos()));
-        problems.addAll(peers.refusals());
-        Fitness fitness = server.fitness().withRefusesReaders(steps.refusesReaders(server));
-        Goal wish = goal;
-        Hold hold = steps.hold();
+        problems.addAll(reconciler.drifts(clock.nanos()));
+        problems.addAll(requester.rejections());
+        Eligibility eligibility = server.eligibility().withRejectsReads(reconciler.rejectsReads(server));
+        Goal currentGoal = goal;
+        EnforcementState state = reconciler.state();
         // Also before a look has told that it began: what it holds is worth nothing any more.
-        boolean rebuilding = server.rebuilding() || steps.rebuilding(wish);
+        boolean rebuilding = server.rebuilding() || reconciler.isRebuilding(currentGoal);
         String detail =
-                server.state() == ServerState.DEAD && server.detail().isEmpty() ? deathEvidence : server.detail();
-        return new Sighting(
-                speaker,
-                server.server().in(server.state(), detail).withWritable(server.writable() || hold.openEpoch() > 0),
+                server.state() == ServerState.DEAD && server.detail().isEmpty() ? exitEvidence : server.detail();
+        return new MemberReport(
+                reportIdentity,
+                server.server()
+                        .withState(server.state(), detail)
+                        .withWritable(server.writable() || state.writableEpoch() > 0),
                 server.replication(),
-                new Sighting.Epochs(
-                        dialogue.term(),
-                        wish == null ? 0 : wish.epoch(),
-                        hold.sealedEpoch(),
-                        steps.reportedFencedEpoch(),
-                        hold.openEpoch()),
-                new Acknowledgements(
-                        server.acknowledgers(),
-                        steps.acknowledgersRequired(server, probes.toldNanos()),
+                new MemberReport.Epochs(
+                        heartbeats.term(),
+                        currentGoal == null ? 0 : currentGoal.epoch(),
+                        state.sealedEpoch(),
+                        reconciler.reportedFencedEpoch(),
+                        state.writableEpoch()),
+                new AckStatus(
+                        server.syncReplicas(),
+                        reconciler.requiredAcks(server, probes.fullResponseNanos()),
                         server.waitingMillis(),
-                        server.acknowledgements().replicas()),
-                new Sighting.Contents(
-                        history.complete() && !rebuilding, rebuilding, surplus, !history.startConfirmed()),
+                        server.ackStatus().replicas()),
+                new MemberReport.DataStatus(
+                        completeness.isComplete() && !rebuilding,
+                        rebuilding,
+                        errantTransactions,
+                        !completeness.startConfirmed()),
                 identity.electable() && !rebuilding ? server.priority() : 0,
-                promises.peering(wish, stamp, clocks.nanos()),
-                Guard.NONE,
+                grantor.peerLeaseStatus(currentGoal, stamp, clock.nanos()),
+                WatchdogStatus.NONE,
                 server.node(),
-                speaker.attribute(problems),
-                fitness.obstacles().isEmpty()
-                        ? fitness
-                        : fitness.withObstacles(speaker.attribute(fitness.obstacles())));
+                reportIdentity.attributeProblems(problems),
+                eligibility.blockers().isEmpty()
+                        ? eligibility
+                        : eligibility.withBlockers(reportIdentity.attributeProblems(eligibility.blockers())));
     }
 }

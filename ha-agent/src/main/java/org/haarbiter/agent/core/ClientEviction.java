@@ -1,9 +1,9 @@
 package org.haarbiter.agent.core;
 
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.Role;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,22 +41,22 @@ final class ClientEviction {
      * @param restarted true if an earlier agent of this member accepted a goal
      */
     ClientEviction(int periodMillis, boolean restarted) {
-        this.periodNanos = AgentLimits.nanos(periodMillis);
+        this.periodNanos = AgentTimeouts.nanos(periodMillis);
         this.roleUnknown = restarted;
     }
 
     /** Takes the current goal. Called on every turn of the agent, whatever the server's state. */
     void update(Observation server, Goal goal, long nowNanos) {
-        Role role = goal.role();
-        if (periodNanos == 0 || role == Role.OBSERVE) {
+        TargetRole role = goal.role();
+        if (periodNanos == 0 || role == TargetRole.OBSERVE) {
             return;
         }
-        if (role == Role.PRIMARY || role == Role.DRAINED || role == Role.KILLED) {
+        if (role == TargetRole.PRIMARY || role == TargetRole.DRAINED || role == TargetRole.KILLED) {
             // A drain may be aborted, and its clients then continue on their connections.
             reset(true);
             return;
         }
-        if (roleUnknown && server.told()) {
+        if (roleUnknown && server.fullResponse()) {
             // Promotion removes the source, so a server without one may have been the primary.
             reset(server.source() == null);
         }
@@ -64,7 +64,7 @@ final class ClientEviction {
             nextNanos = nowNanos + FIRST_DELAY_NANOS;
         }
         // A fenced member cannot tell whether it has a successor yet.
-        if (wasPrimary && role == Role.REPLICA && endNanos == UNSET) {
+        if (wasPrimary && role == TargetRole.REPLICA && endNanos == UNSET) {
             endNanos = nowNanos + periodNanos;
         }
     }
@@ -79,13 +79,15 @@ final class ClientEviction {
     }
 
     /** True while clients are evicted. Readers must then be sent elsewhere, or they would be disconnected too. */
-    boolean active() {
+    boolean isActive() {
         return nextNanos != UNSET;
     }
 
-    /** Starts the disconnect that is due; null for none. The caller must report its end to {@link #ended}. */
+    /** Starts the disconnect that is due; null for none. The caller must report its end to {@link #onFinished}. */
     Step.@Nullable DisconnectClients start(Observation server, Goal goal, long nowNanos) {
-        if (nowNanos < nextNanos || server.writable() || (goal.role() != Role.REPLICA && goal.role() != Role.FENCED)) {
+        if (nowNanos < nextNanos
+                || server.writable()
+                || (goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.FENCED)) {
             return null;
         }
         lastRound = nowNanos >= endNanos;
@@ -97,10 +99,10 @@ final class ClientEviction {
      *
      * @param problem why it failed; null if it succeeded
      */
-    void ended(@Nullable Problem problem, long nowNanos) {
+    void onFinished(@Nullable Problem problem, long nowNanos) {
         if (lastRound && problem == null) {
             reset(false);
-        } else if (active()) {
+        } else if (isActive()) {
             failure = problem;
             nextNanos = nowNanos + INTERVAL_NANOS;
         }

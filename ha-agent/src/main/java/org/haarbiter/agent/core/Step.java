@@ -1,8 +1,8 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.agent.engine.Following;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.common.model.HostPort;
 
 /** One command to the engine. Each is safe to give twice. */
 public sealed interface Step {
@@ -11,7 +11,7 @@ public sealed interface Step {
     long epoch();
 
     /** See {@link org.haarbiter.agent.engine.Engine#fence}. May be given while another step is under way. */
-    record Fence(long epoch, String why) implements Step {}
+    record Fence(long epoch, String reason) implements Step {}
 
     /** See {@link org.haarbiter.agent.engine.Engine#drain}. */
     record Drain(long epoch) implements Step {}
@@ -23,13 +23,13 @@ public sealed interface Step {
     record Seal(long epoch) implements Step {}
 
     /** See {@link org.haarbiter.agent.engine.Engine#promote}. */
-    record Promote(long epoch, Promotion promotion) implements Step {}
+    record Promote(long epoch, PromoteRequest request) implements Step {}
 
-    /** See {@link org.haarbiter.agent.engine.Engine#settle}. */
-    record Settle(long epoch) implements Step {}
+    /** See {@link org.haarbiter.agent.engine.Engine#finishPromotion}. */
+    record FinishPromotion(long epoch) implements Step {}
 
     /** See {@link org.haarbiter.agent.engine.Engine#follow}. */
-    record Follow(long epoch, Following following) implements Step {}
+    record Follow(long epoch, FollowRequest request) implements Step {}
 
     /** See {@link org.haarbiter.agent.engine.Engine#disconnectClients}. */
     record DisconnectClients(long epoch) implements Step {}
@@ -39,10 +39,10 @@ public sealed interface Step {
      * meanwhile.
      *
      * @param primaryPosition the primary's position; what this server holds beyond that is its surplus
-     * @param surplus true if the server may have a surplus; false if an earlier copy was interrupted, and nothing of its own is left
+     * @param exportErrant true if the server may have a surplus; false if an earlier copy was interrupted, and nothing of its own is left
      */
-    record Rebuild(long epoch, Endpoint donor, String primaryPosition, boolean surplus) implements Step {}
+    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant) implements Step {}
 
-    /** See {@link org.haarbiter.agent.engine.Engine#requireAcknowledgers}. */
-    record RequireAcknowledgers(long epoch, int before, int acknowledgers) implements Step {}
+    /** See {@link org.haarbiter.agent.engine.Engine#setRequiredAcks}. */
+    record SetRequiredAcks(long epoch, int previousAcks, int requiredAcks) implements Step {}
 }

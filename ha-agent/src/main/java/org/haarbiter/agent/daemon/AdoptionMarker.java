@@ -9,10 +9,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.haarbiter.agent.engine.disk.Durable;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,10 +29,10 @@ final class AdoptionMarker {
 
     private final String name;
     private final Supplier<@Nullable Path> directory;
-    private final Executor disk;
+    private final Executor diskExecutor;
     private final Ticker ticker;
-    private String read = "";
-    private String written = "";
+    private String readInstance = "";
+    private String writtenInstance = "";
     private long attemptNanos;
 
     /** Set on the disk's thread. */
@@ -42,12 +42,13 @@ final class AdoptionMarker {
      * Touches no file before {@link #update}.
      *
      * @param directory the server's data directory; null if there is none
-     * @param disk runs the file operations in order; they may block on the server's disk
+     * @param diskExecutor runs the file operations in order; they may block on the server's disk
      */
-    AdoptionMarker(String group, String member, Supplier<@Nullable Path> directory, Executor disk, Ticker ticker) {
+    AdoptionMarker(
+            String group, String member, Supplier<@Nullable Path> directory, Executor diskExecutor, Ticker ticker) {
         this.name = fileName(group, member);
         this.directory = directory;
-        this.disk = disk;
+        this.diskExecutor = diskExecutor;
         this.ticker = ticker;
     }
 
@@ -66,11 +67,11 @@ final class AdoptionMarker {
      *
      * @param instance the running server process
      * @param adopted true if this agent has a goal other than observe
-     * @param found receives {@code instance} on the disk's thread if an earlier agent has marked it
+     * @param onFound receives {@code instance} on the disk's thread if an earlier agent has marked it
      */
-    void update(String instance, boolean adopted, Consumer<String> found) {
+    void update(String instance, boolean adopted, Consumer<String> onFound) {
         boolean retry = failure != null && ticker.nanos() - attemptNanos >= RETRY_NANOS;
-        if (instance.equals(adopted ? written : read) && !retry) {
+        if (instance.equals(adopted ? writtenInstance : readInstance) && !retry) {
             return;
         }
         Path parent = directory.get();
@@ -78,12 +79,12 @@ final class AdoptionMarker {
             return;
         }
         attemptNanos = ticker.nanos();
-        read = instance;
+        readInstance = instance;
         if (adopted) {
-            written = instance;
+            writtenInstance = instance;
         }
         try {
-            disk.execute(() -> access(parent.resolve(name), instance, adopted, found));
+            diskExecutor.execute(() -> readOrWrite(parent.resolve(name), instance, adopted, onFound));
         } catch (RejectedExecutionException e) {
             LOG.debug("the agent is stopping", e);
         }
@@ -95,15 +96,15 @@ final class AdoptionMarker {
         return failure;
     }
 
-    private void access(Path file, String instance, boolean adopted, Consumer<String> found) {
+    private void readOrWrite(Path file, String instance, boolean adopted, Consumer<String> onFound) {
         String text = instance + "\n";
         try {
             if (Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
                     && Files.size(file) == text.length()
                     && Files.readString(file, StandardCharsets.ISO_8859_1).equals(text)) {
-                found.accept(instance);
+                onFound.accept(instance);
             } else if (adopted) {
-                Durable.replace(file, text);
+                DurableFiles.replace(file, text);
                 LOG.info("recorded the adoption in {}", file);
             }
             failure = null;

@@ -28,19 +28,19 @@ import org.haarbiter.agent.core.ServerHealth;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Surplus;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerList;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Role;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,18 +54,18 @@ public final class AgentLoop implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AgentLoop.class);
 
     /** A step that goes on failing in the same way is logged this often. */
-    private static final long AGAIN_NANOS = 10_000_000_000L;
+    private static final long LOG_REPEAT_NANOS = 10_000_000_000L;
 
-    private static final Duration SURPLUS_LIMIT = Duration.ofMinutes(10);
+    private static final Duration EXPORT_TIMEOUT = Duration.ofMinutes(10);
 
     /** The time limit of a rebuild. A copy of a large server takes hours; a copy that stands still ends by itself. */
-    private static final Duration REBUILD_LIMIT = Duration.ofHours(24);
+    private static final Duration REBUILD_TIMEOUT = Duration.ofHours(24);
 
     /**
      * The time after which a fence counts as stuck, once its server must be killed. No fence takes so long: it waits one second for the
      * kernel.
      */
-    private static final long FENCE_STANDS_STILL_NANOS = 3_000_000_000L;
+    private static final long FENCE_STUCK_NANOS = 3_000_000_000L;
 
     /** A failure that was logged. */
     private record Failure(Step step, String problem, long nanos) {}
@@ -74,48 +74,49 @@ public final class AgentLoop implements AutoCloseable {
     private final Engine engine;
     private final Timing timing;
     private final Ticker ticker;
-    private final LongSupplier wallMillis;
+    private final LongSupplier wallClock;
     private final Masters masters;
     private final Peers peers;
-    private final UnaryOperator<Sighting> lastWord;
+    private final UnaryOperator<MemberReport> reportEnricher;
     private final ConcurrentHashMap<StepCount, LongAdder> stepCounts = new ConcurrentHashMap<>();
-    private final ExecutorService looks;
-    private final ExecutorService commands;
-    private final ExecutorService fences;
-    private final ExecutorService rebuilds;
-    private final Path surplusDirectory;
-    private volatile @Nullable String progress;
-    private final EventExecutor thread;
-    private final Supervision supervision;
-    private volatile boolean looked;
+    private final ExecutorService probeExecutor;
+    private final ExecutorService commandExecutor;
+    private final ExecutorService fenceExecutor;
+    private final ExecutorService rebuildExecutor;
+    private final Path exportDirectory;
+    private volatile @Nullable String rebuildProgress;
+    private final EventExecutor eventLoop;
+    private final WatchdogReporter watchdog;
+    private volatile boolean probed;
     private volatile boolean closed;
-    private volatile @Nullable Failure failed;
-    private volatile @Nullable Sighting latest;
+    private volatile @Nullable Failure lastFailure;
+    private volatile @Nullable MemberReport latestReport;
     private volatile @Nullable ServerHealth health;
 
     // Only the loop's thread uses these.
-    private boolean looking;
-    private boolean lookAgain;
-    private @Nullable String unreachedSaid;
-    private long nextBeatNanos;
+    private boolean probing;
+    private boolean probeAgain;
+    private @Nullable String loggedUnreachableReason;
+    private long nextHeartbeatNanos;
     private long wakeNanos;
-    private @Nullable Future<?> waking;
+    private @Nullable Future<?> wakeTask;
 
     /** When the fence that is under way began; 0 while none is. */
-    private long fencingNanos;
+    private long fenceStartNanos;
 
     /** The last time at which a server that is slow to close still had time left. */
-    private long patientNanos = Long.MIN_VALUE;
+    private long lastGraceNanos = Long.MIN_VALUE;
 
     /**
      * The loop's intervals and time limits.
      *
-     * @param heartbeatMillis the time between heartbeats, and between probes of the server if {@link AgentCore#lookDue}
-     * @param lookMillis the longest a probe may take
-     * @param commandMillis the longest a command may take
-     * @param fenceMillis the longest a fence may take
+     * @param heartbeatIntervalMillis the time between heartbeats, and between probes of the server if {@link AgentCore#isProbeDue}
+     * @param probeTimeoutMillis the longest a probe may take
+     * @param commandTimeoutMillis the longest a command may take
+     * @param fenceTimeoutMillis the longest a fence may take
      */
-    public record Timing(int heartbeatMillis, int lookMillis, int commandMillis, int fenceMillis) {
+    public record Timing(
+            int heartbeatIntervalMillis, int probeTimeoutMillis, int commandTimeoutMillis, int fenceTimeoutMillis) {
         /** The shortest command timeout, in ms: twice the time for which a SQL server lets the agent wait for a lock. */
         public static final int MIN_COMMAND_MILLIS = 2_000;
     }
@@ -123,32 +124,32 @@ public final class AgentLoop implements AutoCloseable {
     /** The masters, as receivers of heartbeats. Called on the loop's thread; must not block. */
     public interface Masters {
         /** A heartbeat that is due goes to every master: each may be the next leader. */
-        void tell(Heartbeat heartbeat);
+        void broadcast(Heartbeat heartbeat);
 
         /**
          * Sends the leader an early heartbeat, with news that it may be waiting for. The other masters get the news with the next heartbeat
          * that is due. In a switch each message takes processor time from the messages that open the group again.
          */
-        void tellLeader(Heartbeat heartbeat);
+        void sendToLeader(Heartbeat heartbeat);
     }
 
     /** The other agents of the group. Called on the loop's thread; must not block. */
     public interface Peers {
         /** Keeps these peers reachable. Called with each heartbeat that is due. */
-        void keep(PeerList list);
+        void update(PeerList list);
 
         /** Sends the request to all peers. */
-        void ask(PeerRequest request);
+        void broadcast(PeerLeaseRequest request);
     }
 
     /**
      * Starts at once.
      *
-     * @param lastWord adds what only the process knows (say, an unreachable master) to the sighting's problems
-     * @param surplusDirectory the directory in which the data that only this server held is saved before a rebuild
-     * @param thread the thread that owns the core, and calls {@code masters} and {@code lastWord}. Its queue is bounded: one probe,
+     * @param reportEnricher adds what only the process knows (say, an unreachable master) to the sighting's problems
+     * @param exportDirectory the directory in which the data that only this server held is saved before a rebuild
+     * @param eventLoop the thread that owns the core, and calls {@code masters} and {@code reportEnricher}. Its queue is bounded: one probe,
      *     one command and one fence at a time, and the end of each server process
-     * @param supervision is told after each turn of that thread, unless a fence has been under way for too long. Then it is better
+     * @param watchdog is told after each turn of that thread, unless a fence has been under way for too long. Then it is better
      *     that another process fences
      */
     public AgentLoop(
@@ -156,37 +157,37 @@ public final class AgentLoop implements AutoCloseable {
             Engine engine,
             Timing timing,
             Ticker ticker,
-            LongSupplier wallMillis,
+            LongSupplier wallClock,
             Masters masters,
             Peers peers,
-            UnaryOperator<Sighting> lastWord,
-            Path surplusDirectory,
-            EventExecutor thread,
-            Supervision supervision) {
+            UnaryOperator<MemberReport> reportEnricher,
+            Path exportDirectory,
+            EventExecutor eventLoop,
+            WatchdogReporter watchdog) {
         this.core = core;
         this.engine = engine;
         this.timing = timing;
         this.ticker = ticker;
-        this.wallMillis = wallMillis;
+        this.wallClock = wallClock;
         this.masters = masters;
         this.peers = peers;
-        this.lastWord = lastWord;
-        this.thread = thread;
-        this.supervision = supervision;
-        this.looks = Executors.newSingleThreadExecutor(named("look"));
-        this.commands = Executors.newSingleThreadExecutor(named("command"));
-        this.fences = Executors.newSingleThreadExecutor(named("fence"));
-        this.rebuilds = Executors.newSingleThreadExecutor(named("rebuild"));
-        this.surplusDirectory = surplusDirectory;
-        this.nextBeatNanos = ticker.nanos();
-        engine.onDeath((instance, evidence) -> {
-            post(() -> core.died(instance, evidence));
+        this.reportEnricher = reportEnricher;
+        this.eventLoop = eventLoop;
+        this.watchdog = watchdog;
+        this.probeExecutor = Executors.newSingleThreadExecutor(threadFactory("look"));
+        this.commandExecutor = Executors.newSingleThreadExecutor(threadFactory("command"));
+        this.fenceExecutor = Executors.newSingleThreadExecutor(threadFactory("fence"));
+        this.rebuildExecutor = Executors.newSingleThreadExecutor(threadFactory("rebuild"));
+        this.exportDirectory = exportDirectory;
+        this.nextHeartbeatNanos = ticker.nanos();
+        engine.onExit((instance, evidence) -> {
+            post(() -> core.onProcessExit(instance, evidence));
             LOG.warn("server process ended: {} ({})", evidence, instance);
         });
         post(() -> {});
     }
 
-    private static ThreadFactory named(String name) {
+    private static ThreadFactory threadFactory(String name) {
         return task -> {
             Thread thread = new Thread(task, "agent-" + name);
             thread.setDaemon(true);
@@ -195,41 +196,41 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     /** A leader's answer. On the loop's thread. */
-    public void answered(Answer answer) {
+    public void onResponse(HeartbeatResponse response) {
         run(() -> {
-            core.answered(answer, ticker.nanos());
-            if (managed()) {
+            core.onResponse(response, ticker.nanos());
+            if (isManaged()) {
                 engine.markAdopted();
             }
         });
     }
 
     /** True if the current goal lets the agent change its server. On the loop's thread. */
-    boolean managed() {
+    boolean isManaged() {
         Goal goal = core.goal();
-        return goal != null && goal.role() != Role.OBSERVE;
+        return goal != null && goal.role() != TargetRole.OBSERVE;
     }
 
     /** Answers another agent that asks for a lease. On the loop's thread. */
-    public PeerAnswer asked(PeerRequest request, Predicate<String> at) {
-        PeerAnswer answer = core.asked(request, at, ticker.nanos());
+    public PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost) {
+        PeerLeaseResponse response = core.onPeerRequest(request, isAtHost, ticker.nanos());
         run(() -> {});
-        return answer;
+        return response;
     }
 
     /** Another agent has answered. On the loop's thread. */
-    public void answered(PeerAnswer answer) {
-        run(() -> core.peerAnswered(answer));
+    public void onResponse(PeerLeaseResponse response) {
+        run(() -> core.onPeerResponse(response));
     }
 
     /** The agent's disk holds this epoch. On the loop's thread. */
-    void remembered(long epoch) {
-        core.remembered(epoch);
+    void onEpochPersisted(long epoch) {
+        core.onEpochPersisted(epoch);
     }
 
     /** The sighting that was last sent to a master; null before the first heartbeat. Any thread. */
-    public @Nullable Sighting latest() {
-        return latest;
+    public @Nullable MemberReport latestReport() {
+        return latestReport;
     }
 
     /** The server's health as of the loop's last turn; null before the first probe and once the loop is closed. Any thread. */
@@ -238,17 +239,17 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     /** True if the server may take writes under this epoch now. Any thread. */
-    public boolean permitted(long epoch) {
-        return core.permitted(epoch, ticker.nanos());
+    public boolean hasLease(long epoch) {
+        return core.hasLease(epoch, ticker.nanos());
     }
 
-    private long patienceNanos() {
-        return core.patienceNanos(ticker.nanos());
+    private long graceNanos() {
+        return core.graceNanos(ticker.nanos());
     }
 
     /** How long the server may go on taking writes without a further answer, in ns; 0 where it may not. Any thread. */
-    public long permissionNanos() {
-        return core.permissionNanos(ticker.nanos());
+    public long leaseRemainingNanos() {
+        return core.leaseRemainingNanos(ticker.nanos());
     }
 
     /** A kind of step and how it ended. */
@@ -264,7 +265,7 @@ public final class AgentLoop implements AutoCloseable {
     /** Runs the event on the loop's thread, and then whatever follows from it. Runs nothing once the loop is closed. Any thread. */
     void post(Runnable event) {
         try {
-            thread.execute(() -> run(event));
+            eventLoop.execute(() -> run(event));
         } catch (RejectedExecutionException e) {
             if (!closed) {
                 throw e;
@@ -278,12 +279,12 @@ public final class AgentLoop implements AutoCloseable {
         }
         try {
             event.run();
-            proceed();
+            advance();
             health = core.health();
             long now = ticker.nanos();
-            patientNanos = core.patienceNanos(now) > 0 ? now : patientNanos;
-            if (fencingNanos == 0 || now - Math.max(fencingNanos, patientNanos) < FENCE_STANDS_STILL_NANOS) {
-                supervision.turned(now);
+            lastGraceNanos = core.graceNanos(now) > 0 ? now : lastGraceNanos;
+            if (fenceStartNanos == 0 || now - Math.max(fenceStartNanos, lastGraceNanos) < FENCE_STUCK_NANOS) {
+                watchdog.recordProgress(now);
             }
         } catch (RuntimeException e) {
             if (closed && e instanceof RejectedExecutionException) {
@@ -292,158 +293,159 @@ public final class AgentLoop implements AutoCloseable {
             }
             LOG.error("a fault in the agent itself", e);
         }
-        sleep();
+        scheduleWakeup();
     }
 
-    private void sleep() {
+    private void scheduleWakeup() {
         long now = ticker.nanos();
-        long next = Math.min(Math.min(nextBeatNanos, core.deadlineNanos(now)), supervision.dueNanos(now));
-        Future<?> before = waking;
-        if (before != null) {
+        long next = Math.min(Math.min(nextHeartbeatNanos, core.deadlineNanos(now)), watchdog.dueNanos(now));
+        Future<?> scheduled = wakeTask;
+        if (scheduled != null) {
             if (wakeNanos <= next) {
                 return;
             }
-            before.cancel(false);
+            scheduled.cancel(false);
         }
         wakeNanos = next;
-        waking = thread.schedule(this::wake, Math.max(0, next - now), TimeUnit.NANOSECONDS);
+        wakeTask = eventLoop.schedule(this::wake, Math.max(0, next - now), TimeUnit.NANOSECONDS);
     }
 
     private void wake() {
-        waking = null;
+        wakeTask = null;
         long lateNanos = ticker.nanos() - wakeNanos;
         run(() -> {});
-        if (lateNanos > millis(timing.fenceMillis())) {
+        if (lateNanos > toNanos(timing.fenceTimeoutMillis())) {
             LOG.warn(
                     "the agent stood still for {} ms, longer than a fence may take: the host lacks processors or memory, or its disk hangs",
                     TimeUnit.NANOSECONDS.toMillis(lateNanos));
         }
     }
 
-    private void proceed() {
-        Step step = core.next(ticker.nanos(), wallMillis.getAsLong());
+    private void advance() {
+        Step step = core.nextStep(ticker.nanos(), wallClock.getAsLong());
         while (step != null) {
-            carryOut(step);
-            step = core.next(ticker.nanos(), wallMillis.getAsLong());
+            execute(step);
+            step = core.nextStep(ticker.nanos(), wallClock.getAsLong());
         }
         long now = ticker.nanos();
-        boolean due = now >= nextBeatNanos;
-        if (core.looked() && (due || core.tellsMore())) {
-            beat(now, due);
+        boolean due = now >= nextHeartbeatNanos;
+        if (core.hasProbed() && (due || core.hasUnreportedChange())) {
+            sendHeartbeat(now, due);
         }
         if (due) {
             Goal goal = core.goal();
-            peers.keep(goal == null ? PeerList.NONE : goal.peers());
-            PeerRequest request = core.peerRequest(now);
+            peers.update(goal == null ? PeerList.NONE : goal.peers());
+            PeerLeaseRequest request = core.peerRequest(now);
             if (request != null) {
-                peers.ask(request);
+                peers.broadcast(request);
             }
-            nextBeatNanos = Math.max(nextBeatNanos + millis(timing.heartbeatMillis()), now);
-            if (core.lookDue()) {
-                look();
+            nextHeartbeatNanos = Math.max(nextHeartbeatNanos + toNanos(timing.heartbeatIntervalMillis()), now);
+            if (core.isProbeDue()) {
+                probe();
             }
         }
-        if (core.awaited() && !looking) {
-            look();
+        if (core.isPositionAwaited() && !probing) {
+            probe();
         }
     }
 
-    private void beat(long now, boolean due) {
+    private void sendHeartbeat(long now, boolean due) {
         Heartbeat heartbeat = core.heartbeat(now);
-        Sighting whole = lastWord.apply(heartbeat.sighting());
-        String copying = progress;
-        if (copying != null) {
-            List<Problem> problems = new ArrayList<>(whole.problems());
+        MemberReport report = reportEnricher.apply(heartbeat.report());
+        String progress = rebuildProgress;
+        if (progress != null) {
+            List<Problem> problems = new ArrayList<>(report.problems());
             // The progress replaces the engine's own, less detailed report.
             problems.removeIf(problem -> problem.code() == ProblemCode.REBUILD_IN_PROGRESS);
             problems.add(
                     0,
-                    Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, copying, "")
-                            .about(whole.member()));
-            whole = whole.withProblems(problems);
+                    Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, progress, "")
+                            .withSubject(report.member()));
+            report = report.withProblems(problems);
         }
-        latest = whole;
-        Heartbeat said = new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.lookAnswered(), whole);
+        latestReport = report;
+        Heartbeat enriched =
+                new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.probedAfterSequence(), report);
         if (due) {
-            masters.tell(said);
+            masters.broadcast(enriched);
         } else {
-            masters.tellLeader(said);
+            masters.sendToLeader(enriched);
         }
     }
 
-    private void look() {
-        if (looking) {
-            lookAgain = true;
+    private void probe() {
+        if (probing) {
+            probeAgain = true;
             return;
         }
-        looking = true;
-        looks.execute(() -> {
-            long began = ticker.nanos();
+        probing = true;
+        probeExecutor.execute(() -> {
+            long startNanos = ticker.nanos();
             Observation observation = observe();
             post(() -> {
-                looking = false;
+                probing = false;
                 if (observation != null) {
-                    core.observed(observation, began);
-                    sayUnreached();
-                    looked = true;
+                    core.onObservation(observation, startNanos);
+                    logReachability();
+                    probed = true;
                 }
-                if (lookAgain) {
-                    lookAgain = false;
-                    look();
+                if (probeAgain) {
+                    probeAgain = false;
+                    probe();
                 }
             });
         });
     }
 
     /** Logs why the server isn't reached, or that it is reached now. An operator who has just started the agent reads the log first. */
-    private void sayUnreached() {
-        String why = core.unreachedBecause();
-        if (why != null && !why.equals(unreachedSaid)) {
-            LOG.warn("the server isn't reached: {}", why);
-        } else if (why == null && unreachedSaid != null) {
+    private void logReachability() {
+        String reason = core.unreachableReason();
+        if (reason != null && !reason.equals(loggedUnreachableReason)) {
+            LOG.warn("the server isn't reached: {}", reason);
+        } else if (reason == null && loggedUnreachableReason != null) {
             LOG.info("the server is reached");
         }
-        unreachedSaid = why;
+        loggedUnreachableReason = reason;
     }
 
     private @Nullable Observation observe() {
         try {
-            return engine.observe(Duration.ofMillis(timing.lookMillis()));
+            return engine.observe(Duration.ofMillis(timing.probeTimeoutMillis()));
         } catch (RuntimeException e) {
             LOG.error("looking at the server failed", e);
             return null;
         }
     }
 
-    private void carryOut(Step step) {
+    private void execute(Step step) {
         // A step that fails is given again every 100 ms or so, for as long as its cause lasts.
-        String saidBefore = failureSaid(step);
+        String loggedProblem = recentlyLoggedProblem(step);
         // It is repeated every second, and logged only when it finds clients.
         boolean routine = step instanceof Step.DisconnectClients;
         if (step instanceof Step.Fence) {
-            fencingNanos = ticker.nanos();
+            fenceStartNanos = ticker.nanos();
         }
-        threadOf(step).execute(() -> {
+        executorFor(step).execute(() -> {
             String problem = null;
             Observation after = null;
-            long began = ticker.nanos();
+            long startNanos = ticker.nanos();
             try {
-                after = command(step);
+                after = runStep(step);
             } catch (EngineException e) {
                 problem = e.getMessage();
-                if (Objects.equals(saidBefore, problem)) {
+                if (Objects.equals(loggedProblem, problem)) {
                     LOG.debug("step {} failed again: {}", step, problem);
                 } else {
                     LOG.warn("step {} failed: {}", step, problem);
-                    failed = new Failure(step, String.valueOf(problem), ticker.nanos());
+                    lastFailure = new Failure(step, String.valueOf(problem), ticker.nanos());
                 }
             } catch (RuntimeException e) {
                 problem = "a fault in the agent itself while it carried out " + step + ": " + e;
                 LOG.error("step {} failed", step, e);
             }
-            long ended = ticker.nanos();
-            String sentence = problem;
-            Observation seen = after;
+            long endNanos = ticker.nanos();
+            String message = problem;
+            Observation observation = after;
             stepCounts
                     .computeIfAbsent(
                             new StepCount(step.getClass().getSimpleName(), problem == null ? "done" : "failed"),
@@ -451,13 +453,13 @@ public final class AgentLoop implements AutoCloseable {
                     .increment();
             post(() -> {
                 if (step instanceof Step.Fence) {
-                    fencingNanos = 0;
+                    fenceStartNanos = 0;
                 }
-                if (seen == null) {
-                    core.ended(step, sentence, ticker.nanos());
-                    look();
+                if (observation == null) {
+                    core.onStepFinished(step, message, ticker.nanos());
+                    probe();
                 } else {
-                    core.ended(step, seen, began, ticker.nanos());
+                    core.onStepFinished(step, observation, startNanos, ticker.nanos());
                 }
             });
             // Last: a line of the log takes as long as the command, and the group waits for what comes of that.
@@ -465,22 +467,24 @@ public final class AgentLoop implements AutoCloseable {
                 LOG.info(
                         "step {} done in {} ms",
                         step.getClass().getSimpleName(),
-                        String.format(Locale.ROOT, "%.1f", (ended - began) / 1e6));
+                        String.format(Locale.ROOT, "%.1f", (endNanos - startNanos) / 1e6));
             }
         });
-        if (saidBefore == null && !routine) {
+        if (loggedProblem == null && !routine) {
             LOG.info("step: {}", step);
         }
     }
 
-    private ExecutorService threadOf(Step step) {
-        return step instanceof Step.Fence ? fences : step instanceof Step.Rebuild ? rebuilds : commands;
+    private ExecutorService executorFor(Step step) {
+        return step instanceof Step.Fence
+                ? fenceExecutor
+                : step instanceof Step.Rebuild ? rebuildExecutor : commandExecutor;
     }
 
     /** The problem that was logged for this step a short while ago; null if no recent failure was logged, or it was another step's. */
-    private @Nullable String failureSaid(Step step) {
-        Failure last = failed;
-        return last != null && last.step().equals(step) && ticker.nanos() - last.nanos() < AGAIN_NANOS
+    private @Nullable String recentlyLoggedProblem(Step step) {
+        Failure last = lastFailure;
+        return last != null && last.step().equals(step) && ticker.nanos() - last.nanos() < LOG_REPEAT_NANOS
                 ? last.problem()
                 : null;
     }
@@ -490,96 +494,97 @@ public final class AgentLoop implements AutoCloseable {
      *
      * @return the command's observation of the server after its work; null if a probe must tell
      */
-    private @Nullable Observation command(Step step) throws EngineException {
-        Duration limit = Duration.ofMillis(timing.commandMillis());
+    private @Nullable Observation runStep(Step step) throws EngineException {
+        Duration timeout = Duration.ofMillis(timing.commandTimeoutMillis());
         if (step instanceof Step.Fence) {
-            engine.fence(Duration.ofMillis(timing.fenceMillis()), this::patienceNanos);
+            engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
         } else if (step instanceof Step.Drain) {
-            return engine.drain(limit);
+            return engine.drain(timeout);
         } else if (step instanceof Step.Kill) {
             engine.kill();
         } else if (step instanceof Step.Seal) {
-            return engine.seal(limit);
+            return engine.seal(timeout);
         } else if (step instanceof Step.Promote promote) {
-            engine.promote(
-                    promote.promotion(), () -> !closed && core.permitted(promote.epoch(), ticker.nanos()), limit);
-        } else if (step instanceof Step.Settle) {
-            engine.settle(limit);
+            engine.promote(promote.request(), () -> !closed && core.hasLease(promote.epoch(), ticker.nanos()), timeout);
+        } else if (step instanceof Step.FinishPromotion) {
+            engine.finishPromotion(timeout);
         } else if (step instanceof Step.Follow follow) {
-            engine.follow(follow.following(), limit);
+            engine.follow(follow.request(), timeout);
         } else if (step instanceof Step.DisconnectClients) {
-            int clients = engine.disconnectClients(limit);
+            int clients = engine.disconnectClients(timeout);
             if (clients > 0) {
                 LOG.info("disconnected {} clients of this former primary", clients);
             }
         } else if (step instanceof Step.Rebuild rebuild) {
             rebuild(rebuild);
-        } else if (step instanceof Step.RequireAcknowledgers require) {
-            engine.requireAcknowledgers(require.before(), require.acknowledgers(), limit);
+        } else if (step instanceof Step.SetRequiredAcks setAcks) {
+            engine.setRequiredAcks(setAcks.previousAcks(), setAcks.requiredAcks(), timeout);
         }
         return null;
     }
 
     private void rebuild(Step.Rebuild step) throws EngineException {
         try {
-            if (step.surplus()) {
-                progress = "Rebuilding from " + step.donor() + ": saving errant transactions.";
-                Surplus kept = engine.keepSurplus(step.primaryPosition(), surplusDirectory, SURPLUS_LIMIT);
-                if (kept != null) {
-                    String sentence = kept.transactions() + " "
-                            + engine.traits().positionKind().unit() + " that the primary lacks (" + kept.positions()
-                            + ") are saved in " + kept.file();
-                    LOG.warn("{}", sentence);
-                    post(() -> core.surplusKept(sentence));
+            if (step.exportErrant()) {
+                rebuildProgress = "Rebuilding from " + step.donor() + ": saving errant transactions.";
+                ErrantTransactions exported =
+                        engine.exportErrantTransactions(step.primaryPosition(), exportDirectory, EXPORT_TIMEOUT);
+                if (exported != null) {
+                    String message = exported.transactions() + " "
+                            + engine.capabilities().positionKind().unit() + " that the primary lacks ("
+                            + exported.positions()
+                            + ") are saved in " + exported.file();
+                    LOG.warn("{}", message);
+                    post(() -> core.recordErrantExport(message));
                 }
             }
             engine.rebuild(
                     step.donor(),
-                    (stage, done, total) -> progress = "Rebuilding from " + step.donor() + ": " + stage + ", "
+                    (stage, done, total) -> rebuildProgress = "Rebuilding from " + step.donor() + ": " + stage + ", "
                             + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
-                    REBUILD_LIMIT);
+                    REBUILD_TIMEOUT);
         } finally {
-            progress = null;
+            rebuildProgress = null;
         }
     }
 
-    private static long millis(long millis) {
+    private static long toNanos(long millis) {
         return TimeUnit.MILLISECONDS.toNanos(millis);
     }
 
     /** True once the server was looked at. Any thread. */
-    boolean looked() {
-        return looked;
+    boolean hasProbed() {
+        return probed;
     }
 
     /**
      * Ends the loop for a stop in good order. The server is fenced first if it has to be.
      *
-     * @param limit the time limit for the whole stop
+     * @param timeout the time limit for the whole stop
      * @return the end of the lease under which the server is left open, or {@link Long#MIN_VALUE} if it holds none. Null if the
      *     server couldn't be left in good order
      */
     @Nullable
-    Long leave(Duration limit) {
-        CompletableFuture<Long> asked = new CompletableFuture<>();
+    Long stopGracefully(Duration timeout) {
+        CompletableFuture<Long> leaseEnd = new CompletableFuture<>();
         CompletableFuture<Boolean> fenced = new CompletableFuture<>();
-        long end = ticker.nanos() + limit.toNanos();
+        long deadline = ticker.nanos() + timeout.toNanos();
         try {
-            thread.execute(() -> {
+            eventLoop.execute(() -> {
                 try {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
                     closed = true;
                     // Load balancers are told before the server is fenced.
                     health = null;
-                    fences.execute(() -> fenced.complete(fence == null || fencesNow(fence)));
-                    asked.complete(core.heldUntilNanos());
+                    fenceExecutor.execute(() -> fenced.complete(fence == null || tryFence(fence)));
+                    leaseEnd.complete(core.leaseEndNanos());
                 } catch (RuntimeException e) {
-                    asked.completeExceptionally(e);
+                    leaseEnd.completeExceptionally(e);
                 }
             });
-            long held = asked.get(limit.toNanos(), TimeUnit.NANOSECONDS);
+            long leaseEndNanos = leaseEnd.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
             // Behind a fence that is under way, if one is.
-            return fenced.get(Math.max(0, end - ticker.nanos()), TimeUnit.NANOSECONDS) ? held : null;
+            return fenced.get(Math.max(0, deadline - ticker.nanos()), TimeUnit.NANOSECONDS) ? leaseEndNanos : null;
         } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {
             LOG.error("the server can't be left in good order", e);
             return null;
@@ -589,10 +594,10 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    private boolean fencesNow(Step.Fence fence) {
-        LOG.warn("fencing before the stop: {}", fence.why());
+    private boolean tryFence(Step.Fence fence) {
+        LOG.warn("fencing before the stop: {}", fence.reason());
         try {
-            engine.fence(Duration.ofMillis(timing.fenceMillis()), this::patienceNanos);
+            engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
             return true;
         } catch (EngineException e) {
             LOG.error("fencing before the stop: {}", e.getMessage());
@@ -605,16 +610,16 @@ public final class AgentLoop implements AutoCloseable {
     public void close() {
         closed = true;
         health = null;
-        looks.shutdownNow();
-        commands.shutdownNow();
-        fences.shutdownNow();
-        rebuilds.shutdownNow();
+        probeExecutor.shutdownNow();
+        commandExecutor.shutdownNow();
+        fenceExecutor.shutdownNow();
+        rebuildExecutor.shutdownNow();
     }
 
     /** Waits until the command that was under way at {@link #close} has ended, or its time is up. */
     void awaitCommand() throws InterruptedException {
-        if (!commands.awaitTermination(timing.commandMillis(), TimeUnit.MILLISECONDS)) {
-            LOG.warn("a command is still under way after {} ms", timing.commandMillis());
+        if (!commandExecutor.awaitTermination(timing.commandTimeoutMillis(), TimeUnit.MILLISECONDS)) {
+            LOG.warn("a command is still under way after {} ms", timing.commandTimeoutMillis());
         }
     }
 }

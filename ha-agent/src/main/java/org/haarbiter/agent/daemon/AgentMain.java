@@ -8,9 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.agent.process.SighupHandler;
-import org.haarbiter.logging.Logging;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.settings.SettingsException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,18 +39,18 @@ public final class AgentMain {
     /** See the usage. */
     public static void main(String[] arguments) throws InterruptedException {
         Path file = null;
-        boolean check = false;
-        boolean hook = false;
-        boolean host = false;
+        boolean configCheck = false;
+        boolean stopHook = false;
+        boolean preflight = false;
         for (int i = 0; i < arguments.length; i++) {
             if (arguments[i].equals("--config") && i + 1 < arguments.length) {
                 file = Path.of(arguments[++i]);
             } else if (arguments[i].equals("--check")) {
-                check = true;
+                configCheck = true;
             } else if (i == 0 && arguments[i].equals(StopHook.COMMAND)) {
-                hook = true;
-            } else if (i == 0 && arguments[i].equals(HostCheck.COMMAND)) {
-                host = true;
+                stopHook = true;
+            } else if (i == 0 && arguments[i].equals(PreflightCheck.COMMAND)) {
+                preflight = true;
             } else if (arguments[i].equals("--help") || arguments[i].equals("-h")) {
                 System.out.print(USAGE);
                 return;
@@ -67,20 +67,20 @@ public final class AgentMain {
         // A blocked standard error must not block a fence.
         Logging.configureAsync();
         try {
-            if (hook && leftInGoodOrder()) {
+            if (stopHook && stoppedGracefully()) {
                 return;
             }
-            List<SettingsFiles> all = SettingsFiles.of(file);
-            SettingsFiles files = all.get(0);
-            if (check || host) {
-                System.exit(check(files, host));
+            List<SettingsFiles> sources = SettingsFiles.of(file);
+            SettingsFiles files = sources.get(0);
+            if (configCheck || preflight) {
+                System.exit(check(files, preflight));
             }
-            if (hook) {
-                System.exit(fence(all));
+            if (stopHook) {
+                System.exit(fence(sources));
             }
-            if (all.size() > 1) {
+            if (sources.size() > 1) {
                 LoggerFactory.getLogger(AgentMain.class)
-                        .warn("{} isn't read, since {} exists", SettingsFiles.standIn(file), file);
+                        .warn("{} isn't read, since {} exists", SettingsFiles.fallbackDirectory(file), file);
             }
             run(files, file);
         } catch (SettingsException e) {
@@ -93,23 +93,24 @@ public final class AgentMain {
     }
 
     /** Reads each file, and looks at the host for each if asked to. Gives the exit code. */
-    private static int check(SettingsFiles files, boolean host) {
-        Map<Path, AgentSettings> taken = new HashMap<>();
+    private static int check(SettingsFiles files, boolean preflight) {
+        Map<Path, AgentSettings> accepted = new HashMap<>();
         List<Problem> problems = new ArrayList<>();
         boolean invalid = false;
-        for (Path file : files.listSome()) {
+        for (Path file : files.listNonEmpty()) {
             try {
                 AgentSettings settings = AgentSettings.read(file);
-                SettingsFiles.checkBeside(file, settings, taken);
-                taken.put(file, settings);
-                if (!host || files.many()) {
+                SettingsFiles.checkConflicts(file, settings, accepted);
+                accepted.put(file, settings);
+                if (!preflight || files.isDirectory()) {
                     System.out.println(file + ": no mistakes");
                 }
-                for (HostCheck.Finding finding : host ? HostCheck.run(settings, file) : List.<HostCheck.Finding>of()) {
-                    System.out.println(finding.summary());
-                    finding.problems()
+                for (PreflightCheck.Result result :
+                        preflight ? PreflightCheck.run(settings, file) : List.<PreflightCheck.Result>of()) {
+                    System.out.println(result.summary());
+                    result.problems()
                             .forEach(problem -> problems.add(
-                                    problem.about(settings.identity().member())));
+                                    problem.withSubject(settings.identity().member())));
                 }
             } catch (SettingsException e) {
                 System.err.println(e.getMessage());
@@ -118,55 +119,56 @@ public final class AgentMain {
         }
         if (!problems.isEmpty()) {
             System.out.println();
-            HostCheck.report(problems).forEach(System.out::println);
+            PreflightCheck.report(problems).forEach(System.out::println);
             System.out.println("Run 'hactl explain CODE' for details.");
         }
-        return invalid ? 2 : HostCheck.exitCode(problems);
+        return invalid ? 2 : PreflightCheck.exitCode(problems);
     }
 
-    private static boolean leftInGoodOrder() {
+    private static boolean stoppedGracefully() {
         Logger log = LoggerFactory.getLogger(StopHook.class);
-        Boolean clean = StopHook.clean(System.getenv());
+        Boolean clean = StopHook.wasCleanStop(System.getenv());
         if (clean == null) {
             System.err.println(
                     "ha-agent " + StopHook.COMMAND + ": SERVICE_RESULT isn't set (systemd sets it for ExecStopPost;"
                             + " SERVICE_RESULT=signal fences by hand): nothing was done");
             System.exit(2);
         }
-        boolean inGoodOrder = Boolean.TRUE.equals(clean);
+        boolean graceful = Boolean.TRUE.equals(clean);
         log.info(
                 "the agent has ended ({}): {}",
-                StopHook.ending(System.getenv()),
-                inGoodOrder
-                        ? "in good order; its server is left as it is"
-                        : "not in good order; its server is looked at");
-        return inGoodOrder;
+                StopHook.describeExit(System.getenv()),
+                graceful ? "in good order; its server is left as it is" : "not in good order; its server is looked at");
+        return graceful;
     }
 
     /** Fences all servers at once, and gives the worst exit code. */
-    private static int fence(List<SettingsFiles> all) {
-        List<CompletableFuture<Integer>> codes = new ArrayList<>();
-        for (SettingsFiles files : all) {
+    private static int fence(List<SettingsFiles> sources) {
+        List<CompletableFuture<Integer>> exitCodes = new ArrayList<>();
+        for (SettingsFiles files : sources) {
             for (Path file : files.list()) {
-                codes.add(CompletableFuture.supplyAsync(
-                        () -> fence(file, files.many()), task -> new Thread(task, "hook").start()));
+                exitCodes.add(CompletableFuture.supplyAsync(
+                        () -> fence(file, files.isDirectory()), task -> new Thread(task, "hook").start()));
             }
         }
-        return codes.stream().mapToInt(CompletableFuture::join).max().orElse(0);
+        return exitCodes.stream().mapToInt(CompletableFuture::join).max().orElse(0);
     }
 
-    private static int fence(Path file, boolean many) {
-        if (many) {
+    private static int fence(Path file, boolean multiServer) {
+        if (multiServer) {
             Logging.labelThread(SettingsFiles.name(file));
         }
         try {
             AgentSettings settings = AgentSettings.read(file);
-            if (StopHook.managedByAnotherAgent(settings)) {
+            if (StopHook.isManagedByAnotherAgent(settings)) {
                 LoggerFactory.getLogger(StopHook.class).info("the server is left as it is: another agent manages it");
                 return 0;
             }
             // Not closed: closing waits for threads, and this process ends now.
-            return StopHook.fence(settings, settings.server().open(), many ? StopHook.SHARED_LIMIT : StopHook.LIMIT)
+            return StopHook.fence(
+                            settings,
+                            settings.server().open(),
+                            multiServer ? StopHook.MULTI_SERVER_TIMEOUT : StopHook.TIMEOUT)
                     ? 0
                     : 1;
         } catch (SettingsException e) {
@@ -178,9 +180,9 @@ public final class AgentMain {
         }
     }
 
-    private static void run(SettingsFiles files, Path given) throws IOException, InterruptedException {
+    private static void run(SettingsFiles files, Path configPath) throws IOException, InterruptedException {
         AgentProcess process = new AgentProcess(
-                files, ServiceUnit.of(System.getenv(), ProcessHandle.current().pid(), given));
+                files, SystemdUnit.of(System.getenv(), ProcessHandle.current().pid(), configPath));
         SighupHandler.install(process::reload);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(process), "stop"));
         process.run();
@@ -197,9 +199,9 @@ public final class AgentMain {
     }
 
     /** Ends the process after a fault that leaves a server without an agent, so that the stop hook runs. */
-    static void fail(Thread thread, Throwable fault) {
+    static void fail(Thread thread, Throwable error) {
         LoggerFactory.getLogger(AgentMain.class)
-                .error("a fault in the agent itself, in thread {}: the process ends", thread.getName(), fault);
+                .error("a fault in the agent itself, in thread {}: the process ends", thread.getName(), error);
         Logging.flush();
         Runtime.getRuntime().halt(1);
     }

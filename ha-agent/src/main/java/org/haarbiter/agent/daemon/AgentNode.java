@@ -12,32 +12,32 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.haarbiter.agent.core.AgentCore;
-import org.haarbiter.agent.core.AgentLimits;
-import org.haarbiter.agent.core.Identity;
+import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.Engine;
-import org.haarbiter.link.LinkClient;
-import org.haarbiter.link.LinkClientListener;
-import org.haarbiter.link.LinkLoop;
-import org.haarbiter.link.LinkSettings;
-import org.haarbiter.link.PeerCheck;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsRenewal;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.EpochStamp;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Role;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Sighting;
-import org.haarbiter.words.Unreached;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateReloader;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.LinkClient;
+import org.haarbiter.common.transport.LinkClientListener;
+import org.haarbiter.common.transport.LinkLoop;
+import org.haarbiter.common.transport.LinkSettings;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,23 +52,23 @@ public final class AgentNode implements AutoCloseable {
     private static final int KILL_FRACTION = 5;
 
     /** The least age at which a probe counts as stale. A short pause of the agent must not take a server out of a load balancer. */
-    private static final int LEAST_STALE_MILLIS = 2_000;
+    private static final int MIN_STALE_MILLIS = 2_000;
 
-    private static final Duration STOP_LIMIT = Duration.ofSeconds(5);
+    private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
     private final Engine engine;
     private final EpochFile epochFile;
     private final ExecutorService epochWriter;
-    private final LinkLoop links;
+    private final LinkLoop linkLoop;
     private final List<LinkClient> masters = new ArrayList<>();
     private final PeerLinks peers;
 
-    private final @Nullable TlsRenewal renewal;
-    private final Supervision supervision;
-    private final LeftLease leftLease;
-    private final WholeHistory wholeHistory;
+    private final @Nullable CertificateReloader certificateReloader;
+    private final WatchdogReporter watchdog;
+    private final LeaseHandoverFile leaseHandover;
+    private final CompletenessFile completenessFile;
     private final AgentLoop loop;
-    private final SourceTrials sources;
+    private final ConnectivityChecker connectivityChecker;
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
     private final ExecutorService adoptionWriter = singleThread("agent-adoption");
@@ -76,7 +76,7 @@ public final class AgentNode implements AutoCloseable {
     // Only the loop's thread uses these.
     private final AgentCore core;
     private EpochStamp storedStamp;
-    private boolean remembering;
+    private boolean persistingEpoch;
     private boolean serverSeen;
     private @Nullable Problem epochProblem;
 
@@ -85,23 +85,23 @@ public final class AgentNode implements AutoCloseable {
      *
      * @param engine the engine, which is closed with this node
      * @param clientEvictionMillis see {@link AgentSettings#clientEvictionMillis}
-     * @param supervision the service manager, which is told the agent's status
+     * @param watchdog the service manager, which is told the agent's status
      * @throws IOException if the state directory or the port for peers can't be used; the engine isn't closed then
      */
     public AgentNode(
-            Identity identity,
+            MemberIdentity identity,
             Engine engine,
             Timing timing,
             int clientEvictionMillis,
             java.nio.file.Path stateDirectory,
-            List<Endpoint> masterAddresses,
-            @Nullable Tls tls,
-            Supervision supervision)
+            List<HostPort> masterAddresses,
+            @Nullable TlsContext tls,
+            WatchdogReporter watchdog)
             throws IOException {
         this.engine = engine;
-        this.sources = new SourceTrials(this::unreachable, Ticker.SYSTEM);
+        this.connectivityChecker = new ConnectivityChecker(this::checkConnectivity, Ticker.SYSTEM);
 
-        this.supervision = supervision;
+        this.watchdog = watchdog;
         this.epochFile = new EpochFile(stateDirectory);
         this.storedStamp = epochFile.read();
         this.stateProbe = new StateDirectoryProbe(
@@ -109,93 +109,93 @@ public final class AgentNode implements AutoCloseable {
         if (storedStamp.epoch() > 0) {
             engine.markAdopted();
         }
-        this.leftLease = new LeftLease(stateDirectory);
-        this.wholeHistory = new WholeHistory(stateDirectory);
-        long left = leftLease.take(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
+        this.leaseHandover = new LeaseHandoverFile(stateDirectory);
+        this.completenessFile = new CompletenessFile(stateDirectory);
+        long handedOverNanos = leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long now = Ticker.SYSTEM.nanos();
         this.epochWriter = singleThread("agent-epoch");
         this.adoption = new AdoptionMarker(
                 identity.group(), identity.member(), engine::dataDirectory, adoptionWriter, Ticker.SYSTEM);
         this.core = new AgentCore(
                 identity,
-                engine.traits(),
-                new AgentLimits(
+                engine.capabilities(),
+                new AgentTimeouts(
                         timing.fenceBudgetMillis(),
                         timing.fenceBudgetMillis() / KILL_FRACTION,
-                        timing.heartbeatMillis(),
+                        timing.heartbeatIntervalMillis(),
                         REBUILD_RETRY_MILLIS,
                         timing.leaseMillis() / 2,
                         timing.leaseMillis() - timing.fenceBudgetMillis(),
                         timing.leaseMillis(),
-                        timing.driftPerMille(),
+                        timing.maxClockDriftPerMille(),
                         clientEvictionMillis),
                 new SecureRandom().nextLong(),
                 storedStamp,
-                left == Long.MIN_VALUE ? left : now + left,
-                wholeHistory.read(),
+                handedOverNanos == Long.MIN_VALUE ? handedOverNanos : now + handedOverNanos,
+                completenessFile.read(),
                 now);
-        this.links = new LinkLoop();
+        this.linkLoop = new LinkLoop();
         LinkSettings linkSettings = LinkSettings.of(timing);
-        Heard heard = new Heard();
-        for (Endpoint address : masterAddresses) {
+        MasterListener listener = new MasterListener();
+        for (HostPort address : masterAddresses) {
             masters.add(new LinkClient(
                     address,
                     "master",
                     tls,
-                    tls == null ? PeerCheck.ANYBODY : tls.anyMaster(),
+                    tls == null ? PeerVerifier.ACCEPT_ALL : tls.anyMaster(),
                     linkSettings,
-                    links,
+                    linkLoop,
                     Ticker.SYSTEM,
-                    heard));
+                    listener));
         }
         try {
             this.peers = new PeerLinks(
                     identity.group(),
                     identity.agent(),
                     tls,
-                    LinkSettings.amongPeers(timing),
-                    links,
+                    LinkSettings.forPeers(timing),
+                    linkLoop,
                     Ticker.SYSTEM,
-                    heard::asked,
-                    heard::answered);
+                    listener::onPeerRequest,
+                    listener::onPeerResponse);
         } catch (IOException e) {
-            links.close();
-            if (left != Long.MIN_VALUE) {
+            linkLoop.close();
+            if (handedOverNanos != Long.MIN_VALUE) {
                 // For the agent that gets further.
-                leftLease.leave(now + left - Ticker.SYSTEM.nanos());
+                leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos());
             }
             throw e;
         }
-        this.renewal = tls == null ? null : new TlsRenewal(tls);
+        this.certificateReloader = tls == null ? null : new CertificateReloader(tls);
         this.loop = new AgentLoop(
                 core,
                 engine,
                 new AgentLoop.Timing(
-                        timing.heartbeatMillis(),
-                        timing.hungMillis(),
+                        timing.heartbeatIntervalMillis(),
+                        timing.probeTimeoutMillis(),
                         Math.max(AgentLoop.Timing.MIN_COMMAND_MILLIS, timing.leaseMillis()),
                         timing.fenceBudgetMillis()),
                 Ticker.SYSTEM,
                 System::currentTimeMillis,
                 new AgentLoop.Masters() {
                     @Override
-                    public void tell(Heartbeat heartbeat) {
+                    public void broadcast(Heartbeat heartbeat) {
                         send(masters, heartbeat);
                     }
 
                     @Override
-                    public void tellLeader(Heartbeat heartbeat) {
-                        send(leader(heard.leader), heartbeat);
+                    public void sendToLeader(Heartbeat heartbeat) {
+                        send(leaderLinks(listener.leader), heartbeat);
                     }
                 },
                 peers,
-                this::lastWord,
+                this::enrichReport,
                 stateDirectory.resolve("surplus"),
-                links.thread(),
-                supervision);
-        heard.loop = loop;
+                linkLoop.executor(),
+                watchdog);
+        listener.loop = loop;
         masters.forEach(LinkClient::start);
-        sources.start();
+        connectivityChecker.start();
         stateProbe.start();
     }
 
@@ -207,21 +207,21 @@ public final class AgentNode implements AutoCloseable {
         });
     }
 
-    /** See {@link AgentCore#lastRenewalBefore}; the time is that of {@link Ticker#SYSTEM}. Any thread. */
-    void lastRenewalBefore(long nanos) {
-        loop.post(() -> core.lastRenewalBefore(nanos));
+    /** See {@link AgentCore#setLastRenewalBound}; the time is that of {@link Ticker#SYSTEM}. Any thread. */
+    void setLastRenewalBound(long nanos) {
+        loop.post(() -> core.setLastRenewalBound(nanos));
     }
 
     /** The health answers for load balancers. */
-    HealthAnswers health(Identity identity, Timing timing) {
-        int staleMillis = Math.max(LEAST_STALE_MILLIS, 2 * timing.silenceMillis() + timing.hungMillis());
-        return new HealthAnswers(identity, loop::health, loop::permitted, Ticker.SYSTEM, staleMillis);
+    HealthChecks healthChecks(MemberIdentity identity, Timing timing) {
+        int staleMillis = Math.max(MIN_STALE_MILLIS, 2 * timing.heartbeatTimeoutMillis() + timing.probeTimeoutMillis());
+        return new HealthChecks(identity, loop::health, loop::hasLease, Ticker.SYSTEM, staleMillis);
     }
 
     /** The link to the master that answered last. All links if that master is gone, or no master has answered. */
-    private List<LinkClient> leader(@Nullable Endpoint answered) {
+    private List<LinkClient> leaderLinks(@Nullable HostPort lastResponder) {
         for (LinkClient master : masters) {
-            if (master.remote().equals(answered) && master.connected()) {
+            if (master.remote().equals(lastResponder) && master.connected()) {
                 return List.of(master);
             }
         }
@@ -230,33 +230,33 @@ public final class AgentNode implements AutoCloseable {
 
     private void send(List<LinkClient> receivers, Heartbeat heartbeat) {
         LinkClient.sendToAll(receivers, heartbeat);
-        supervision.status(() -> status(heartbeat.sighting()));
-        EpochStamp stamp = heartbeat.sighting().peering().stamp();
+        watchdog.reportStatus(() -> describeStatus(heartbeat.report()));
+        EpochStamp stamp = heartbeat.report().peerLeaseStatus().stamp();
         // A stored epoch means that the member is adopted, which an observed member of an adopted group is not.
-        if (stamp.isAfter(storedStamp) && !remembering && loop.managed()) {
-            remembering = true;
-            remember(stamp);
+        if (stamp.isAfter(storedStamp) && !persistingEpoch && loop.isManaged()) {
+            persistingEpoch = true;
+            persistEpoch(stamp);
         }
         Goal goal = core.goal();
         if (goal != null) {
-            sources.told(goal);
+            connectivityChecker.onGoal(goal);
         }
-        wholeHistory.saw(core.wholeHistory(), epochWriter);
-        Sighting server = heartbeat.sighting();
-        if (server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING) {
+        completenessFile.update(core.completenessMarker(), epochWriter);
+        MemberReport report = heartbeat.report();
+        if (report.state() == ServerState.RUNNING || report.state() == ServerState.REFUSING) {
             // Only at first: a node that is elected later must wait for its goal instead of fencing at once.
-            if (!serverSeen && engine.showsAdoption()) {
-                loop.post(() -> core.adoptedEarlier(server.instance()));
+            if (!serverSeen && engine.hasAdoptionMarker()) {
+                loop.post(() -> core.markPreviouslyAdopted(report.instance()));
             }
             serverSeen = true;
             adoption.update(
-                    server.instance(),
-                    goal != null && goal.role() != Role.OBSERVE,
-                    instance -> loop.post(() -> core.adoptedEarlier(instance)));
+                    report.instance(),
+                    goal != null && goal.role() != TargetRole.OBSERVE,
+                    instance -> loop.post(() -> core.markPreviouslyAdopted(instance)));
         }
     }
 
-    private void remember(EpochStamp stamp) {
+    private void persistEpoch(EpochStamp stamp) {
         long epoch = stamp.epoch();
         try {
             epochWriter.execute(() -> {
@@ -270,68 +270,69 @@ public final class AgentNode implements AutoCloseable {
                             "Free space in the state directory, or fix its permissions.");
                 }
                 Problem failure = problem;
-                loop.post(() -> remembered(stamp, failure));
+                loop.post(() -> onEpochPersisted(stamp, failure));
             });
         } catch (RejectedExecutionException e) {
             LOG.warn("epoch {} isn't remembered: the agent is stopping", epoch);
         }
     }
 
-    private void remembered(EpochStamp stamp, @Nullable Problem problem) {
+    private void onEpochPersisted(EpochStamp stamp, @Nullable Problem problem) {
         // Where it failed the next heartbeat tries again.
-        remembering = false;
+        persistingEpoch = false;
         if (problem == null) {
             storedStamp = stamp;
-            loop.remembered(stamp.epoch());
+            loop.onEpochPersisted(stamp.epoch());
         } else if (!problem.equals(epochProblem)) {
             LOG.error("{}", problem);
         }
         epochProblem = problem;
     }
 
-    private String status(Sighting sighting) {
-        String server;
-        if (sighting.state() != ServerState.RUNNING) {
-            server = "its server is " + sighting.state().name().toLowerCase(Locale.ROOT)
-                    + (sighting.detail().isEmpty() ? "" : ": " + sighting.detail());
-        } else if (sighting.openEpoch() > 0) {
-            server = "primary, takes writes under epoch " + sighting.openEpoch();
-        } else if (sighting.writable()) {
-            server = "its server takes writes, not by this agent's doing";
-        } else if (sighting.receiving()) {
-            server = "replica of " + sighting.source();
+    private String describeStatus(MemberReport report) {
+        String serverStatus;
+        if (report.state() != ServerState.RUNNING) {
+            serverStatus = "its server is " + report.state().name().toLowerCase(Locale.ROOT)
+                    + (report.detail().isEmpty() ? "" : ": " + report.detail());
+        } else if (report.writableEpoch() > 0) {
+            serverStatus = "primary, takes writes under epoch " + report.writableEpoch();
+        } else if (report.writable()) {
+            serverStatus = "its server takes writes, not by this agent's doing";
+        } else if (report.receiving()) {
+            serverStatus = "replica of " + report.source();
         } else {
-            server = sighting.fencedEpoch() > 0 ? "fenced" : "its server refuses writes";
+            serverStatus = report.fencedEpoch() > 0 ? "fenced" : "its server refuses writes";
         }
-        return mastersConnected() + " of " + masters.size() + " masters connected; " + server;
+        return mastersConnected() + " of " + masters.size() + " masters connected; " + serverStatus;
     }
 
-    private @Nullable Unreached unreachable(Endpoint server, Duration limit) {
+    private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         // Once in a while, for each other member: its agent is where its server is.
         peers.expect(server.host());
-        return engine.unreachable(server, limit);
+        return engine.checkConnectivity(server, timeout);
     }
 
-    private Sighting lastWord(Sighting sighting) {
-        if (sighting.positionKind().ofTransactions()) {
-            sources.observed(sighting.replication());
+    private MemberReport enrichReport(MemberReport report) {
+        if (report.positionKind().gtidBased()) {
+            connectivityChecker.onReplicationStatus(report.replication());
         }
-        return withLinkProblems(sighting.withGuard(supervision.guard())
-                .withFitness(sighting.fitness().withUnreached(sources.unreached())));
+        return withLinkProblems(report.withWatchdog(watchdog.status())
+                .withEligibility(
+                        report.eligibility().withConnectivityFailures(connectivityChecker.connectivityFailures())));
     }
 
-    private Sighting withLinkProblems(Sighting sighting) {
-        List<Problem> problems = new ArrayList<>(sighting.problems());
-        Problem unwritable = epochProblem != null ? epochProblem : stateProbe.problem();
-        if (unwritable != null) {
-            problems.add(unwritable);
+    private MemberReport withLinkProblems(MemberReport report) {
+        List<Problem> problems = new ArrayList<>(report.problems());
+        Problem stateProblem = epochProblem != null ? epochProblem : stateProbe.problem();
+        if (stateProblem != null) {
+            problems.add(stateProblem);
         }
-        Problem unrecorded = adoption.problem();
-        if (unrecorded != null) {
-            problems.add(unrecorded);
+        Problem adoptionProblem = adoption.problem();
+        if (adoptionProblem != null) {
+            problems.add(adoptionProblem);
         }
-        if (renewal != null) {
-            problems.addAll(renewal.problems());
+        if (certificateReloader != null) {
+            problems.addAll(certificateReloader.problems());
         }
         problems.addAll(peers.problems());
         for (LinkClient master : masters) {
@@ -345,13 +346,13 @@ public final class AgentNode implements AutoCloseable {
                                 + " Otherwise start that master, and check the network path to it."));
             }
         }
-        return problems.size() == sighting.problems().size()
-                ? sighting
-                : sighting.withProblems(sighting.speaker().attribute(problems));
+        return problems.size() == report.problems().size()
+                ? report
+                : report.withProblems(report.identity().attributeProblems(problems));
     }
 
     /** The limits of the agent's port for peers, with its refusals. */
-    PortLimits limits() {
+    ConnectionLimits limits() {
         return peers.limits();
     }
 
@@ -366,48 +367,48 @@ public final class AgentNode implements AutoCloseable {
     }
 
     /** The listener for messages from masters and peers. A message that comes before the loop exists is dropped: it will be sent again. */
-    private static final class Heard implements LinkClientListener {
+    private static final class MasterListener implements LinkClientListener {
         volatile @Nullable AgentLoop loop;
 
         /** The master that answered last, since only a leader answers. */
-        volatile @Nullable Endpoint leader;
+        volatile @Nullable HostPort leader;
 
         @Override
-        public void connected(Endpoint master) {
+        public void onConnected(HostPort master) {
             LOG.info("master {} is there", master);
         }
 
         @Override
-        public void answer(Endpoint master, Answer answer) {
+        public void onResponse(HostPort master, HeartbeatResponse response) {
             leader = master;
-            AgentLoop running = loop;
-            if (running != null) {
-                running.answered(answer);
+            AgentLoop currentLoop = loop;
+            if (currentLoop != null) {
+                currentLoop.onResponse(response);
             }
         }
 
         @Override
-        public void answer(Endpoint peer, PeerAnswer answer) {
+        public void onResponse(HostPort peer, PeerLeaseResponse response) {
             LOG.warn("{} is a master and answers as an agent of the group; ignored", peer);
         }
 
-        PeerAnswer asked(PeerRequest request, Predicate<String> at) {
-            AgentLoop running = loop;
-            return running == null
-                    ? new PeerAnswer(
+        PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost) {
+            AgentLoop currentLoop = loop;
+            return currentLoop == null
+                    ? new PeerLeaseResponse(
                             request.member(), request.session(), request.round(), 0, false, "the agent is starting")
-                    : running.asked(request, at);
+                    : currentLoop.onPeerRequest(request, isAtHost);
         }
 
-        void answered(PeerAnswer answer) {
-            AgentLoop running = loop;
-            if (running != null) {
-                running.answered(answer);
+        void onPeerResponse(PeerLeaseResponse response) {
+            AgentLoop currentLoop = loop;
+            if (currentLoop != null) {
+                currentLoop.onResponse(response);
             }
         }
 
         @Override
-        public void disconnected(Endpoint master, String reason) {
+        public void onDisconnected(HostPort master, String reason) {
             LOG.warn("master {} is gone: {}", master, reason);
         }
     }
@@ -418,31 +419,31 @@ public final class AgentNode implements AutoCloseable {
      *
      * @return false if that wasn't possible: whoever started this process must then see to it that the server is fenced
      */
-    boolean leave() {
+    boolean stopGracefully() {
 
-        @Nullable Long heldUntil = loop.leave(STOP_LIMIT);
-        boolean left = heldUntil != null;
-        if (heldUntil != null && heldUntil != Long.MIN_VALUE) {
+        @Nullable Long leaseEnd = loop.stopGracefully(STOP_TIMEOUT);
+        boolean success = leaseEnd != null;
+        if (leaseEnd != null && leaseEnd != Long.MIN_VALUE) {
             try {
-                leftLease.leave(heldUntil - Ticker.SYSTEM.nanos());
+                leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos());
             } catch (IOException e) {
                 LOG.error("the permission to write can't be left for the next agent", e);
-                left = false;
+                success = false;
             }
         }
-        return left;
+        return success;
     }
 
     /** Leaves the server as it is. */
     @Override
     public void close() {
         loop.close();
-        sources.close();
+        connectivityChecker.close();
         masters.forEach(LinkClient::close);
         peers.close();
-        links.close();
-        if (renewal != null) {
-            renewal.close();
+        linkLoop.close();
+        if (certificateReloader != null) {
+            certificateReloader.close();
         }
         epochWriter.shutdownNow();
         adoptionWriter.shutdownNow();

@@ -14,8 +14,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.haarbiter.process.Niceness;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.common.os.Niceness;
+import org.haarbiter.common.settings.SettingsException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,39 +31,39 @@ final class AgentProcess {
     private static final long TICK_MILLIS = 100;
 
     /** The process is ready after this time even if an agent's start still hangs. It is a third of the unit's TimeoutStartSec. */
-    private static final long START_LIMIT_MILLIS = 20_000;
+    private static final long START_TIMEOUT_MILLIS = 20_000;
 
     /** More than an agent takes to leave its server, or to give that up. */
-    private static final long STOP_LIMIT_MILLIS = 6_000;
+    private static final long STOP_TIMEOUT_MILLIS = 6_000;
 
     /** How long an agent that has left its server is given to free its ports. */
-    private static final long CLOSING_MILLIS = 500;
+    private static final long CLOSE_TIMEOUT_MILLIS = 500;
 
     private final SettingsFiles files;
-    private final boolean many;
-    private final ServiceUnit unit;
-    private final Map<Path, ServedServer> served = new ConcurrentSkipListMap<>();
-    private final AtomicBoolean reloadAsked = new AtomicBoolean();
+    private final boolean multiServer;
+    private final SystemdUnit unit;
+    private final Map<Path, AgentSupervisor> supervisors = new ConcurrentSkipListMap<>();
+    private final AtomicBoolean reloadRequested = new AtomicBoolean();
 
     /** Wakes the thread of {@link #run}. It has nothing to watch while the only agent runs. */
-    private final Semaphore wakes = new Semaphore(0);
+    private final Semaphore wakeups = new Semaphore(0);
 
     /** The files that weren't taken, with their mistakes. Only the thread of {@link #run} uses it. */
-    private final Map<Path, String> refused = new TreeMap<>();
+    private final Map<Path, String> rejected = new TreeMap<>();
 
     /** Under the lock. */
     private boolean stopping;
 
-    AgentProcess(SettingsFiles files, ServiceUnit unit) {
+    AgentProcess(SettingsFiles files, SystemdUnit unit) {
         this.files = files;
-        this.many = files.many();
+        this.multiServer = files.isDirectory();
         this.unit = unit;
     }
 
     /** Has the files read again. Any thread. */
     void reload() {
-        reloadAsked.set(true);
-        wakes.release();
+        reloadRequested.set(true);
+        wakeups.release();
     }
 
     /**
@@ -73,17 +73,19 @@ final class AgentProcess {
      * @throws IOException if no agent could start
      */
     void run() throws IOException, InterruptedException {
-        read(files.listSome());
-        if (served.isEmpty()) {
-            throw new SettingsException(List.copyOf(refused.values()), null);
+        applyFiles(files.listNonEmpty());
+        if (supervisors.isEmpty()) {
+            throw new SettingsException(List.copyOf(rejected.values()), null);
         }
-        sayRefused();
+        logRejected();
         awaitStarts();
-        unit.supervisor().ready();
-        Niceness.lowerCompilers();
+        unit.notifier().notifyReady();
+        Niceness.deprioritizeCompilerThreads();
         while (true) {
-            if (!many && !served.isEmpty() && served.values().stream().allMatch(ServedServer::settled)) {
-                wakes.acquire();
+            if (!multiServer
+                    && !supervisors.isEmpty()
+                    && supervisors.values().stream().allMatch(AgentSupervisor::isStable)) {
+                wakeups.acquire();
             }
             TimeUnit.MILLISECONDS.sleep(TICK_MILLIS);
             tick();
@@ -91,81 +93,84 @@ final class AgentProcess {
     }
 
     private void awaitStarts() throws IOException, InterruptedException {
-        for (long waited = 0;
-                (!many || waited < START_LIMIT_MILLIS)
-                        && !served.values().stream().allMatch(one -> one.up() || one.failure() != null);
-                waited += START_TICK_MILLIS) {
+        for (long waitedMillis = 0;
+                (!multiServer || waitedMillis < START_TIMEOUT_MILLIS)
+                        && !supervisors.values().stream()
+                                .allMatch(supervisor -> supervisor.isReady() || supervisor.failure() != null);
+                waitedMillis += START_TICK_MILLIS) {
             TimeUnit.MILLISECONDS.sleep(START_TICK_MILLIS);
-            if (many) {
-                served.values().forEach(one -> one.watch(START_TICK_MILLIS, 0));
+            if (multiServer) {
+                supervisors.values().forEach(supervisor -> supervisor.checkLiveness(START_TICK_MILLIS, 0));
             }
         }
-        if (served.values().stream().allMatch(one -> one.failure() != null)) {
-            Exception failure = served.values().iterator().next().failure();
-            if (failure instanceof SettingsException mistake) {
-                throw mistake;
+        if (supervisors.values().stream().allMatch(supervisor -> supervisor.failure() != null)) {
+            Exception failure = supervisors.values().iterator().next().failure();
+            if (failure instanceof SettingsException error) {
+                throw error;
             }
             throw new IOException(failure == null ? "see above" : failure.getMessage(), failure);
         }
     }
 
     private void tick() {
-        if (reloadAsked.getAndSet(false)) {
+        if (reloadRequested.getAndSet(false)) {
             try {
                 LOG.info("{} is read again", files.path());
-                read(files.list());
-                sayRefused();
+                applyFiles(files.list());
+                logRejected();
             } catch (SettingsException e) {
                 LOG.error("nothing is reloaded: {}", e.getMessage());
             }
         }
-        served.values().removeIf(one -> one.ended().isDone());
-        long up = served.values().stream().filter(ServedServer::up).count();
-        if (many || up == 0) {
+        supervisors.values().removeIf(supervisor -> supervisor.terminated().isDone());
+        long readyCount =
+                supervisors.values().stream().filter(AgentSupervisor::isReady).count();
+        if (multiServer || readyCount == 0) {
             // The agents are watched from here, so the process is alive while this thread is.
-            unit.supervisor().turned(System.nanoTime());
+            unit.notifier().keepAlive(System.nanoTime());
         }
-        long limitMillis = many ? Math.max(0, unit.supervisor().watchdogMillis() - TICK_MILLIS) : 0;
-        served.values().forEach(one -> one.watch(TICK_MILLIS, limitMillis));
-        if (many && unit.supervisor().present()) {
-            unit.supervisor()
-                    .status(up + " of " + served.size() + " agents are up"
-                            + (refused.isEmpty()
+        long timeoutMillis = multiServer ? Math.max(0, unit.notifier().watchdogMillis() - TICK_MILLIS) : 0;
+        supervisors.values().forEach(supervisor -> supervisor.checkLiveness(TICK_MILLIS, timeoutMillis));
+        if (multiServer && unit.notifier().isEnabled()) {
+            unit.notifier()
+                    .notifyStatus(readyCount + " of " + supervisors.size() + " agents are up"
+                            + (rejected.isEmpty()
                                     ? ""
                                     : "; not taken: "
-                                            + refused.keySet().stream()
+                                            + rejected.keySet().stream()
                                                     .map(Path::getFileName)
                                                     .toList()));
         }
     }
 
     /** Starts, replaces and stops agents as the files say now. A file with a mistake changes nothing. */
-    private synchronized void read(List<Path> listed) {
+    private synchronized void applyFiles(List<Path> paths) {
         if (stopping) {
             return;
         }
 
-        List<Path> gone =
-                served.keySet().stream().filter(file -> !listed.contains(file)).toList();
-        if (!gone.isEmpty() && listed.stream().anyMatch(file -> !served.containsKey(file) && !readable(file))) {
-            LOG.warn("{} are gone, but their agents go on: a new file has a mistake, and may be one of them", gone);
+        List<Path> removed = supervisors.keySet().stream()
+                .filter(file -> !paths.contains(file))
+                .toList();
+        if (!removed.isEmpty() && paths.stream().anyMatch(file -> !supervisors.containsKey(file) && !isValid(file))) {
+            LOG.warn("{} are gone, but their agents go on: a new file has a mistake, and may be one of them", removed);
         } else {
-            for (Path file : gone) {
+            for (Path file : removed) {
                 LOG.warn("{} is gone: its agent stops, and nobody watches its server any more", file);
-                Objects.requireNonNull(served.get(file)).want(null);
+                Objects.requireNonNull(supervisors.get(file)).setDesired(null);
             }
         }
-        refused.clear();
-        for (Path file : listed) {
+        rejected.clear();
+        for (Path file : paths) {
             try {
-                take(file);
+                applyFile(file);
             } catch (SettingsException e) {
-                refused.put(file, String.valueOf(e.getMessage()));
+                rejected.put(file, String.valueOf(e.getMessage()));
             }
         }
     }
 
-    private static boolean readable(Path file) {
+    private static boolean isValid(Path file) {
         try {
             AgentSettings.read(file);
             return true;
@@ -175,51 +180,51 @@ final class AgentProcess {
         }
     }
 
-    private void take(Path file) {
-        String stamp = stamp(file);
-        ServedServer known = served.get(file);
-        ServedServer.Version before = known == null ? null : known.wanted();
-        if (before != null && before.stamp.equals(stamp)) {
+    private void applyFile(Path file) {
+        String fingerprint = fingerprint(file);
+        AgentSupervisor existing = supervisors.get(file);
+        AgentSupervisor.Version before = existing == null ? null : existing.desired();
+        if (before != null && before.fingerprint.equals(fingerprint)) {
             return;
         }
-        if (known != null && before == null) {
+        if (existing != null && before == null) {
             throw new SettingsException(List.of(file + ": its last agent is still stopping (reload again)"), null);
         }
         AgentSettings settings = AgentSettings.read(file);
         Map<Path, AgentSettings> others = new HashMap<>();
-        served.forEach((otherFile, other) -> {
-            ServedServer.Version version = other.wanted();
+        supervisors.forEach((otherFile, other) -> {
+            AgentSupervisor.Version version = other.desired();
             if (version != null && !otherFile.equals(file)) {
                 others.put(otherFile, version.settings);
             }
         });
-        SettingsFiles.checkBeside(file, settings, others);
-        ServedServer.Version version = new ServedServer.Version(settings, stamp);
-        if (known == null) {
-            served.put(
+        SettingsFiles.checkConflicts(file, settings, others);
+        AgentSupervisor.Version version = new AgentSupervisor.Version(settings, fingerprint);
+        if (existing == null) {
+            supervisors.put(
                     file,
-                    new ServedServer(
+                    new AgentSupervisor(
                             version,
                             unit,
-                            many ? sentence -> {} : unit.supervisor()::status,
-                            many ? SettingsFiles.name(file) : null,
-                            stopped()));
+                            multiServer ? message -> {} : unit.notifier()::notifyStatus,
+                            multiServer ? SettingsFiles.name(file) : null,
+                            pendingStops()));
         } else {
             LOG.info("{} has changed: its agent is replaced", file);
-            known.want(version);
+            existing.setDesired(version);
         }
     }
 
     /** Completes when the agents that are stopping have ended, or soon anyway. A new file may be a renamed one. */
-    private CompletableFuture<?> stopped() {
-        return CompletableFuture.allOf(served.values().stream()
-                        .filter(one -> one.wanted() == null)
-                        .map(ServedServer::ended)
+    private CompletableFuture<?> pendingStops() {
+        return CompletableFuture.allOf(supervisors.values().stream()
+                        .filter(supervisor -> supervisor.desired() == null)
+                        .map(AgentSupervisor::terminated)
                         .toArray(CompletableFuture<?>[]::new))
-                .completeOnTimeout(null, CLOSING_MILLIS, TimeUnit.MILLISECONDS);
+                .completeOnTimeout(null, CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    private static String stamp(Path file) {
+    private static String fingerprint(Path file) {
         try {
             return Files.getLastModifiedTime(file) + Files.readString(file);
         } catch (IOException e) {
@@ -228,12 +233,12 @@ final class AgentProcess {
         }
     }
 
-    private void sayRefused() {
-        refused.forEach((file, mistakes) -> LOG.error(
+    private void logRejected() {
+        rejected.forEach((file, errors) -> LOG.error(
                 "{} isn't taken, and {}: {}",
                 file,
-                served.containsKey(file) ? "its agent goes on as it was" : "no agent is started for it",
-                mistakes));
+                supervisors.containsKey(file) ? "its agent goes on as it was" : "no agent is started for it",
+                errors));
     }
 
     /**
@@ -241,30 +246,30 @@ final class AgentProcess {
      * up the leases that the others have left. Any thread.
      */
     boolean stop() {
-        unit.supervisor().stopping();
-        List<ServedServer> all = new ArrayList<>();
-        long limitMillis = STOP_LIMIT_MILLIS;
+        unit.notifier().notifyStopping();
+        List<AgentSupervisor> active = new ArrayList<>();
+        long timeoutMillis = STOP_TIMEOUT_MILLIS;
         synchronized (this) {
             stopping = true;
-            for (ServedServer one : served.values()) {
-                ServedServer.Version version = one.wanted();
+            for (AgentSupervisor supervisor : supervisors.values()) {
+                AgentSupervisor.Version version = supervisor.desired();
                 if (version != null) {
-                    all.add(one);
-                    limitMillis = many
-                            ? Math.min(limitMillis, version.settings.timing().leaseMillis() / 2)
-                            : limitMillis;
+                    active.add(supervisor);
+                    timeoutMillis = multiServer
+                            ? Math.min(timeoutMillis, version.settings.timing().leaseMillis() / 2)
+                            : timeoutMillis;
                 }
             }
         }
-        for (ServedServer one : all) {
-            one.left().completeOnTimeout(false, limitMillis, TimeUnit.MILLISECONDS);
-            one.want(null);
+        for (AgentSupervisor supervisor : active) {
+            supervisor.stopResult().completeOnTimeout(false, timeoutMillis, TimeUnit.MILLISECONDS);
+            supervisor.setDesired(null);
         }
-        wakes.release();
-        if (!all.stream().allMatch(one -> one.left().join())) {
+        wakeups.release();
+        if (!active.stream().allMatch(supervisor -> supervisor.stopResult().join())) {
             return false;
         }
-        stopped().join();
+        pendingStops().join();
         return true;
     }
 }

@@ -2,15 +2,15 @@ package org.haarbiter.agent.daemon;
 
 import java.nio.file.Path;
 import java.util.List;
-import org.haarbiter.agent.core.Identity;
-import org.haarbiter.agent.engine.setup.EngineSettings;
-import org.haarbiter.agent.engine.setup.Surroundings;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.settings.SettingsReader;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.engine.EngineContext;
+import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,11 +27,11 @@ import org.jspecify.annotations.Nullable;
  * @param tls the TLS settings towards the masters; null for plain connections, only on loopback or a private network
  */
 public record AgentSettings(
-        Identity identity,
-        List<Endpoint> masters,
+        MemberIdentity identity,
+        List<HostPort> masters,
         Path stateDirectory,
-        @Nullable Endpoint metrics,
-        @Nullable Endpoint health,
+        @Nullable HostPort metrics,
+        @Nullable HostPort health,
         Timing timing,
         int clientEvictionMillis,
         EngineSettings server,
@@ -54,33 +54,35 @@ public record AgentSettings(
         return SettingsReader.file(file).read(AgentSettings::from);
     }
 
-    static AgentSettings from(Section root) {
-        Endpoint address = root.endpoint("address");
-        Section times = root.section("timing");
-        Timing given = Timing.read(times);
-        Section tls = root.section("tls");
+    static AgentSettings from(SettingsSection root) {
+        HostPort address = root.hostPort("address");
+        SettingsSection timingSection = root.section("timing");
+        Timing configured = Timing.read(timingSection);
+        SettingsSection tls = root.section("tls");
         String group = root.groupName("group");
         Path stateDirectory = root.path("state-directory");
-        TlsSettings tlsSettings = TlsSettings.ofArbiter(tls, null);
+        TlsSettings tlsSettings = TlsSettings.readForArbiter(tls, null);
         EngineKind kind = root.oneOf("engine", EngineKind.class);
         // Before the server's: an engine's settings may refuse what stands in for a mistake, and nothing after them is
         // looked at.
-        Identity identity = new Identity(
+        MemberIdentity identity = new MemberIdentity(
                 group,
                 root.name("member"),
                 root.name("site"),
                 address,
-                root.endpoint("agent-address"),
+                root.hostPort("agent-address"),
                 root.flag("electable", true));
-        List<Endpoint> masters = root.endpoints("masters", 1, 14);
-        Endpoint metrics = root.has("metrics") ? root.endpoint("metrics") : null;
-        Endpoint health = root.has("health") ? root.endpoint("health") : null;
+        List<HostPort> masters = root.hostPorts("masters", 1, 14);
+        HostPort metrics = root.has("metrics") ? root.hostPort("metrics") : null;
+        HostPort health = root.has("health") ? root.hostPort("health") : null;
         int clientEvictionMillis = root.intAt("client-eviction-millis", DEFAULT_CLIENT_EVICTION_MILLIS, 0, 3_600_000);
         EngineSettings server = kind.read(
-                root.section("server"), new Surroundings(address, given, stateDirectory, tlsSettings, tls.given()));
-        Timing timing = server.leastFenceBudgetMillis() > given.fenceBudgetMillis() && !times.has("fence-budget-millis")
-                ? given.withFenceBudgetMillis(server.leastFenceBudgetMillis())
-                : given;
+                root.section("server"),
+                new EngineContext(address, configured, stateDirectory, tlsSettings, tls.isPresent()));
+        Timing timing = server.minFenceBudgetMillis() > configured.fenceBudgetMillis()
+                        && !timingSection.has("fence-budget-millis")
+                ? configured.withFenceBudgetMillis(server.minFenceBudgetMillis())
+                : configured;
         return new AgentSettings(
                 identity, masters, stateDirectory, metrics, health, timing, clientEvictionMillis, server, tlsSettings);
     }

@@ -6,8 +6,8 @@ import java.nio.file.Path;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.agent.engine.disk.Durable;
-import org.haarbiter.words.EpochStamp;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.EpochStamp;
 
 /** Remembers, over restarts of the agent, the newest epoch that its member was given, with its stamp. For one thread. */
 final class EpochFile {
@@ -46,7 +46,7 @@ final class EpochFile {
     void write(EpochStamp stamp) throws IOException {
         String line = stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " "
                 + Long.toHexString(stamp.groupId()) + " " + stamp.primary();
-        Durable.replace(file, line.strip() + "\n");
+        DurableFiles.replace(file, line.strip() + "\n");
     }
 
     /** True if an agent with this state directory has accepted an epoch, so that its server may hold a lease; also if that is unknown. */

@@ -9,27 +9,27 @@ import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.haarbiter.link.AgentConnection;
-import org.haarbiter.link.LinkClient;
-import org.haarbiter.link.LinkClientListener;
-import org.haarbiter.link.LinkLoop;
-import org.haarbiter.link.LinkServer;
-import org.haarbiter.link.LinkServerListener;
-import org.haarbiter.link.LinkSettings;
-import org.haarbiter.link.PeerCheck;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.Tls;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.wire.WireException;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Peer;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerList;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.protocol.WireException;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.AgentConnection;
+import org.haarbiter.common.transport.LinkClient;
+import org.haarbiter.common.transport.LinkClientListener;
+import org.haarbiter.common.transport.LinkLoop;
+import org.haarbiter.common.transport.LinkServer;
+import org.haarbiter.common.transport.LinkServerListener;
+import org.haarbiter.common.transport.LinkSettings;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,80 +45,80 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
      * How long the list of peers must stay the same before the links follow it. The list changes with each switch, and nobody needs the
      * links before a lease has run out. Opening and closing them must not take time from the switch.
      */
-    private static final long SETTLE_NANOS = 250_000_000L;
+    private static final long DEBOUNCE_NANOS = 250_000_000L;
 
     private final String group;
-    private final @Nullable Tls tls;
+    private final @Nullable TlsContext tls;
     private final LinkSettings settings;
-    private final LinkLoop links;
+    private final LinkLoop linkLoop;
     private final Ticker ticker;
     private final LinkServer server;
-    private final Consumer<PeerAnswer> answered;
+    private final Consumer<PeerLeaseResponse> responseHandler;
     private final TreeMap<String, LinkClient> peers = new TreeMap<>();
-    private List<Peer> linked = List.of();
-    private List<Peer> wanted = List.of();
-    private long wantedSinceNanos;
+    private List<Peer> linkedPeers = List.of();
+    private List<Peer> desiredPeers = List.of();
+    private long desiredSinceNanos;
 
     /**
      * Listens at once.
      *
      * @param group the group that these agents belong to
-     * @param asked answers another agent's request; its second argument tests whether that agent is known to be at a given host
-     * @param answered takes another agent's answer
+     * @param requestHandler answers another agent's request; its second argument tests whether that agent is known to be at a given host
+     * @param responseHandler takes another agent's answer
      * @throws IOException if the address can't be bound; the message names the address
      */
     PeerLinks(
             String group,
-            Endpoint listen,
-            @Nullable Tls tls,
+            HostPort listen,
+            @Nullable TlsContext tls,
             LinkSettings settings,
-            LinkLoop links,
+            LinkLoop linkLoop,
             Ticker ticker,
-            BiFunction<PeerRequest, Predicate<String>, PeerAnswer> asked,
-            Consumer<PeerAnswer> answered)
+            BiFunction<PeerLeaseRequest, Predicate<String>, PeerLeaseResponse> requestHandler,
+            Consumer<PeerLeaseResponse> responseHandler)
             throws IOException {
         this.group = group;
         this.tls = tls;
         this.settings = settings;
-        this.links = links;
+        this.linkLoop = linkLoop;
         this.ticker = ticker;
-        this.answered = answered;
-        this.server = new LinkServer(listen, tls, settings, links, ticker, new Requests(asked));
+        this.responseHandler = responseHandler;
+        this.server = new LinkServer(listen, tls, settings, linkLoop, ticker, new RequestListener(requestHandler));
         server.start();
     }
 
     /** Keeps a link to exactly these peers, once the list has been the same for a moment. */
     @Override
-    public void keep(PeerList list) {
+    public void update(PeerList list) {
         long now = ticker.nanos();
-        if (!list.peers().equals(wanted)) {
-            wanted = list.peers();
-            wantedSinceNanos = now;
+        if (!list.peers().equals(desiredPeers)) {
+            desiredPeers = list.peers();
+            desiredSinceNanos = now;
         }
-        if (wanted.equals(linked) || now - wantedSinceNanos < SETTLE_NANOS) {
+        if (desiredPeers.equals(linkedPeers) || now - desiredSinceNanos < DEBOUNCE_NANOS) {
             return;
         }
-        linked = wanted;
-        peers.entrySet().removeIf(known -> {
-            boolean stays = wanted.stream()
-                    .anyMatch(peer -> peer.member().equals(known.getKey())
-                            && peer.agent().equals(known.getValue().remote()));
-            if (!stays) {
-                known.getValue().close();
+        linkedPeers = desiredPeers;
+        peers.entrySet().removeIf(entry -> {
+            boolean retained = desiredPeers.stream()
+                    .anyMatch(peer -> peer.member().equals(entry.getKey())
+                            && peer.agent().equals(entry.getValue().remote()));
+            if (!retained) {
+                entry.getValue().close();
             }
-            return !stays;
+            return !retained;
         });
-        for (Peer peer : wanted) {
+        for (Peer peer : desiredPeers) {
             peers.computeIfAbsent(peer.member(), member -> {
                 LinkClient link = new LinkClient(
                         peer.agent(),
                         "the agent of " + member,
                         tls,
-                        tls == null ? PeerCheck.ANYBODY : tls.agentOf(group, member),
+                        tls == null ? PeerVerifier.ACCEPT_ALL : tls.agentOf(group, member),
                         settings,
-                        links,
+                        linkLoop,
                         ticker,
-                        new Answers(member, answered));
+                        new ResponseListener(member, responseHandler));
                 link.start();
                 return link;
             });
@@ -131,14 +131,14 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
      */
     void expect(String host) {
         try {
-            server.expect(InetAddress.getByName(host));
+            server.addKnownAddress(InetAddress.getByName(host));
         } catch (UnknownHostException e) {
             LOG.debug("{} can't be expected yet", host, e);
         }
     }
 
     @Override
-    public void ask(PeerRequest request) {
+    public void broadcast(PeerLeaseRequest request) {
         LinkClient.sendToAll(peers.values(), request);
     }
 
@@ -165,56 +165,57 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     }
 
     /** The limits of the port for peers, with its refusals. */
-    PortLimits limits() {
+    ConnectionLimits limits() {
         return server.limits();
     }
 
-    private record Requests(BiFunction<PeerRequest, Predicate<String>, PeerAnswer> asked)
+    private record RequestListener(BiFunction<PeerLeaseRequest, Predicate<String>, PeerLeaseResponse> requestHandler)
             implements LinkServerListener {
         @Override
-        public void connected(AgentConnection agent) {
+        public void onConnected(AgentConnection agent) {
             LOG.debug("{} is there", agent);
         }
 
         @Override
-        public void heartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
+        public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
             throw new WireException("frame: a heartbeat (must be a request: this is an agent, not a master)");
         }
 
         @Override
-        public void request(AgentConnection from, PeerRequest request) {
-            from.send(asked.apply(request, from::at));
+        public void onRequest(AgentConnection from, PeerLeaseRequest request) {
+            from.send(requestHandler.apply(request, from::matchesHost));
         }
 
         @Override
-        public void disconnected(AgentConnection agent) {
+        public void onDisconnected(AgentConnection agent) {
             LOG.debug("{} is gone", agent);
         }
     }
 
     /** The listener for the answers of one peer, which may answer only for itself. */
-    private record Answers(String member, Consumer<PeerAnswer> answered) implements LinkClientListener {
+    private record ResponseListener(String member, Consumer<PeerLeaseResponse> responseHandler)
+            implements LinkClientListener {
         @Override
-        public void connected(Endpoint remote) {
+        public void onConnected(HostPort remote) {
             LOG.info("agent at {} is there", remote);
         }
 
         @Override
-        public void answer(Endpoint master, Answer answer) {
+        public void onResponse(HostPort master, HeartbeatResponse response) {
             LOG.warn("{} is an agent of the group and answers as a master; ignored", master);
         }
 
         @Override
-        public void answer(Endpoint peer, PeerAnswer answer) {
-            if (answer.member().equals(member)) {
-                answered.accept(answer);
+        public void onResponse(HostPort peer, PeerLeaseResponse response) {
+            if (response.member().equals(member)) {
+                responseHandler.accept(response);
             } else {
-                LOG.warn("the agent of {} at {} answers for {}; ignored", member, peer, answer.member());
+                LOG.warn("the agent of {} at {} answers for {}; ignored", member, peer, response.member());
             }
         }
 
         @Override
-        public void disconnected(Endpoint remote, String reason) {
+        public void onDisconnected(HostPort remote, String reason) {
             LOG.warn("agent at {} is gone: {}", remote, reason);
         }
     }

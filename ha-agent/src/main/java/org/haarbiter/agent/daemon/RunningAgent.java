@@ -13,32 +13,32 @@ import java.util.function.Function;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.process.HostLock;
 import org.haarbiter.agent.process.ProcessTable;
-import org.haarbiter.http.HttpPort.Reply;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.RefusalsCollector;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsCollector;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.ratelimit.RejectionMetrics;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateMetrics;
+import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The agent of one server as its settings describe it: the node and its ports. For one thread, but for {@link #supervision}. */
+/** The agent of one server as its settings describe it: the node and its ports. For one thread, but for {@link #watchdog}. */
 final class RunningAgent {
     private static final Logger LOG = LoggerFactory.getLogger(RunningAgent.class);
 
     /** The largest burst of requests from one address. Several load balancers behind one address ask every second or so. */
-    private static final int REQUESTS_AT_ONCE = 1_000;
+    private static final int REQUEST_BURST = 1_000;
 
     private static final int REQUESTS_PER_SECOND = 200;
 
     private final AgentSettings settings;
-    private final Supervision supervision;
+    private final WatchdogReporter watchdog;
     private final HostLock lock;
     private final AgentNode node;
-    private final List<OpenPort> pages = new ArrayList<>();
+    private final List<StatusListener> listeners = new ArrayList<>();
 
     /**
      * Starts at once.
@@ -46,16 +46,16 @@ final class RunningAgent {
      * @throws IOException if another agent manages the server, or a port or the state directory can't be used; nothing of the agent is left then
      * @throws SettingsException if a certificate can't be used
      */
-    RunningAgent(AgentSettings settings, ServiceUnit unit, Consumer<String> status) throws IOException {
+    RunningAgent(AgentSettings settings, SystemdUnit unit, Consumer<String> statusSink) throws IOException {
         this.settings = settings;
-        this.supervision = new Supervision(unit, settings.timing(), status);
+        this.watchdog = new WatchdogReporter(unit, settings.timing(), statusSink);
         // An earlier agent exited before this process started, up to one heartbeat after its last renewal.
         long sinceRenewalMillis =
                 ProcessTable.ageMillis((int) ProcessHandle.current().pid())
-                        + settings.timing().heartbeatMillis();
+                        + settings.timing().heartbeatIntervalMillis();
         long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
-        Tls tls = settings.tls() == null ? null : Tls.load(settings.tls());
-        this.lock = lock(settings);
+        TlsContext tls = settings.tls() == null ? null : TlsContext.load(settings.tls());
+        this.lock = acquireLock(settings);
         Engine engine;
         try {
             engine = settings.server().open();
@@ -72,17 +72,17 @@ final class RunningAgent {
                     settings.stateDirectory(),
                     settings.masters(),
                     tls,
-                    supervision);
+                    watchdog);
         } catch (IOException e) {
             engine.close();
             lock.close();
             throw e;
         }
-        node.lastRenewalBefore(renewalNanos);
+        node.setLastRenewalBound(renewalNanos);
         try {
-            openPorts(engine, tls);
+            openListeners(engine, tls);
         } catch (IOException e) {
-            leave();
+            stopGracefully();
             close();
             throw e;
         }
@@ -96,7 +96,7 @@ final class RunningAgent {
      * The masters take a new agent beside the same server process for a restart. The displaced agent would keep its last goal, and make a
      * former primary writable again.
      */
-    private static HostLock lock(AgentSettings settings) throws IOException {
+    private static HostLock acquireLock(AgentSettings settings) throws IOException {
         HostLock lock = HostLock.tryAcquire(lockName(settings));
         if (lock == null) {
             throw new IOException("another agent on this host already manages " + lockName(settings)
@@ -110,58 +110,59 @@ final class RunningAgent {
                 + settings.identity().address();
     }
 
-    private void openPorts(Engine engine, @Nullable Tls tls) throws IOException {
-        List<PortLimits> ports = new CopyOnWriteArrayList<>(engine.ports());
-        ports.add(node.limits());
-        Endpoint metrics = settings.metrics();
+    private void openListeners(Engine engine, @Nullable TlsContext tls) throws IOException {
+        List<ConnectionLimits> connectionLimits = new CopyOnWriteArrayList<>(engine.connectionLimits());
+        connectionLimits.add(node.limits());
+        HostPort metrics = settings.metrics();
         if (metrics != null) {
             CollectorRegistry registry = new CollectorRegistry();
             new AgentMetrics(node).register(registry);
             if (tls != null) {
-                new TlsCollector(tls).register(registry);
+                new CertificateMetrics(tls).register(registry);
             }
-            new RefusalsCollector(() -> ports).register(registry);
-            OpenPort port = open("metrics", metrics, Pages.metrics(registry));
-            ports.add(port.limits());
-            LOG.info("metrics at http://{}:{}/metrics", metrics.host(), port.port());
+            new RejectionMetrics(() -> connectionLimits).register(registry);
+            StatusListener listener = open("metrics", metrics, StatusRoutes.metrics(registry));
+            connectionLimits.add(listener.limits());
+            LOG.info("metrics at http://{}:{}/metrics", metrics.host(), listener.listener());
         }
-        Endpoint health = settings.health();
+        HostPort health = settings.health();
         if (health != null) {
-            OpenPort port = open("health", health, Pages.health(node.health(settings.identity(), settings.timing())));
-            ports.add(port.limits());
-            LOG.info("health for load balancers at http://{}:{}/", health.host(), port.port());
+            StatusListener listener = open(
+                    "health", health, StatusRoutes.health(node.healthChecks(settings.identity(), settings.timing())));
+            connectionLimits.add(listener.limits());
+            LOG.info("health for load balancers at http://{}:{}/", health.host(), listener.listener());
         }
     }
 
-    private OpenPort open(String name, Endpoint address, Function<URI, Reply> page) throws IOException {
-        OpenPort port = new OpenPort(
+    private StatusListener open(String name, HostPort address, Function<URI, Reply> handler) throws IOException {
+        StatusListener listener = new StatusListener(
                 name,
                 new InetSocketAddress(address.host(), address.port()),
-                REQUESTS_AT_ONCE,
+                REQUEST_BURST,
                 REQUESTS_PER_SECOND,
-                page);
-        pages.add(port);
-        return port;
+                handler);
+        listeners.add(listener);
+        return listener;
     }
 
-    Supervision supervision() {
-        return supervision;
+    WatchdogReporter watchdog() {
+        return watchdog;
     }
 
     /** True once the server was looked at. Any thread. */
-    boolean looked() {
-        return node.loop().looked();
+    boolean hasProbed() {
+        return node.loop().hasProbed();
     }
 
-    /** Ends its work in good order, as {@link AgentNode#leave} says; false if the server must be fenced by somebody else. */
-    boolean leave() {
-        return node.leave();
+    /** Ends its work in good order, as {@link AgentNode#stopGracefully} says; false if the server must be fenced by somebody else. */
+    boolean stopGracefully() {
+        return node.stopGracefully();
     }
 
     /** Frees its threads and ports. Waits for as long as its loop stands still. */
     void close() {
         node.close();
-        pages.forEach(OpenPort::close);
+        listeners.forEach(StatusListener::close);
         lock.close();
     }
 

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,36 +17,36 @@ import org.jspecify.annotations.Nullable;
  */
 record SettingsFiles(Path path) {
     /** The launcher's heap holds so many agents. */
-    static final int MOST_SERVERS = 64;
+    static final int MAX_SERVERS = 64;
 
-    private static final String ENDING = ".yaml";
+    private static final String EXTENSION = ".yaml";
 
     /**
      * The settings that {@code --config} means, and then the directory NAME.d if it exists beside NAME.yaml. The directory stands in for a
      * missing file, so that one unit serves both. A process that runs may have been started with either.
      */
-    static List<SettingsFiles> of(Path given) {
-        SettingsFiles directory = new SettingsFiles(standIn(given));
-        if (!given.toString().endsWith(ENDING) || !directory.many()) {
-            return List.of(new SettingsFiles(given));
+    static List<SettingsFiles> of(Path configPath) {
+        SettingsFiles directory = new SettingsFiles(fallbackDirectory(configPath));
+        if (!configPath.toString().endsWith(EXTENSION) || !directory.isDirectory()) {
+            return List.of(new SettingsFiles(configPath));
         }
-        return Files.exists(given) ? List.of(new SettingsFiles(given), directory) : List.of(directory);
+        return Files.exists(configPath) ? List.of(new SettingsFiles(configPath), directory) : List.of(directory);
     }
 
     /** The directory that may stand in for this file. */
-    static Path standIn(Path file) {
+    static Path fallbackDirectory(Path file) {
         return file.resolveSibling(name(file) + ".d");
     }
 
     /** True if the process may serve several servers. */
-    boolean many() {
+    boolean isDirectory() {
         return Files.isDirectory(path);
     }
 
     /** A server's name in the log: its file's, without the ending. */
     static String name(Path file) {
         String name = String.valueOf(file.getFileName());
-        return name.endsWith(ENDING) ? name.substring(0, name.length() - ENDING.length()) : name;
+        return name.endsWith(EXTENSION) ? name.substring(0, name.length() - EXTENSION.length()) : name;
     }
 
     /**
@@ -55,12 +55,13 @@ record SettingsFiles(Path path) {
      * @throws SettingsException if the directory can't be read
      */
     List<Path> list() {
-        if (!many()) {
+        if (!isDirectory()) {
             return List.of(path);
         }
-        try (Stream<Path> all = Files.list(path)) {
-            return all.filter(file ->
-                            file.toString().endsWith(ENDING) && !name(file).startsWith(".") && !Files.isDirectory(file))
+        try (Stream<Path> entries = Files.list(path)) {
+            return entries.filter(file -> file.toString().endsWith(EXTENSION)
+                            && !name(file).startsWith(".")
+                            && !Files.isDirectory(file))
                     .sorted()
                     .toList();
         } catch (IOException e) {
@@ -74,7 +75,7 @@ record SettingsFiles(Path path) {
      *
      * @throws SettingsException also if there is no file
      */
-    List<Path> listSome() {
+    List<Path> listNonEmpty() {
         List<Path> files = list();
         if (files.isEmpty()) {
             throw new SettingsException(
@@ -88,31 +89,31 @@ record SettingsFiles(Path path) {
      *
      * @throws SettingsException if the process is full, or the settings share what only one agent can have
      */
-    static void checkBeside(Path file, AgentSettings settings, Map<Path, AgentSettings> others) {
-        if (others.size() >= MOST_SERVERS) {
+    static void checkConflicts(Path file, AgentSettings settings, Map<Path, AgentSettings> others) {
+        if (others.size() >= MAX_SERVERS) {
             throw new SettingsException(
-                    List.of(file + ": one process serves at most " + MOST_SERVERS
+                    List.of(file + ": one process serves at most " + MAX_SERVERS
                             + " servers (put it into another unit's directory)"),
                     null);
         }
         new TreeMap<>(others).forEach((otherFile, other) -> {
-            String shared = shared(settings, other);
-            if (shared != null) {
+            String conflict = findConflict(settings, other);
+            if (conflict != null) {
                 throw new SettingsException(
-                        List.of(file + ": " + shared + " is " + otherFile.getFileName() + "'s already (must differ)"),
+                        List.of(file + ": " + conflict + " is " + otherFile.getFileName() + "'s already (must differ)"),
                         null);
             }
         });
     }
 
-    private static @Nullable String shared(AgentSettings one, AgentSettings other) {
-        if (one.identity().address().equals(other.identity().address())) {
-            return "address: " + one.identity().address();
+    private static @Nullable String findConflict(AgentSettings settings, AgentSettings other) {
+        if (settings.identity().address().equals(other.identity().address())) {
+            return "address: " + settings.identity().address();
         }
-        if (one.identity().agent().equals(other.identity().agent())) {
-            return "agent-address: " + one.identity().agent();
+        if (settings.identity().agent().equals(other.identity().agent())) {
+            return "agent-address: " + settings.identity().agent();
         }
-        Path state = one.stateDirectory().toAbsolutePath().normalize();
+        Path state = settings.stateDirectory().toAbsolutePath().normalize();
         return state.equals(other.stateDirectory().toAbsolutePath().normalize()) ? "state-directory: " + state : null;
     }
 }

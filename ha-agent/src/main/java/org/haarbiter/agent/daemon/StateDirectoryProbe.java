@@ -5,10 +5,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.agent.engine.disk.Durable;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,12 +23,12 @@ final class StateDirectoryProbe implements AutoCloseable {
 
     /** One attempt to write, which may block forever. */
     @FunctionalInterface
-    interface Write {
-        void to(Path directory) throws IOException;
+    interface ProbeWriter {
+        void write(Path directory) throws IOException;
     }
 
     private final Path directory;
-    private final Write write;
+    private final ProbeWriter writer;
     private final Duration interval;
     private final Ticker ticker;
     private final Thread thread = new Thread(this::run, "state-directory-probe");
@@ -37,9 +37,9 @@ final class StateDirectoryProbe implements AutoCloseable {
     private volatile @Nullable Problem failure;
 
     /** Writes nothing before {@link #start}. */
-    StateDirectoryProbe(Path directory, Write write, Duration interval, Ticker ticker) {
+    StateDirectoryProbe(Path directory, ProbeWriter writer, Duration interval, Ticker ticker) {
         this.directory = directory;
-        this.write = write;
+        this.writer = writer;
         this.interval = interval;
         this.ticker = ticker;
         thread.setDaemon(true);
@@ -48,7 +48,7 @@ final class StateDirectoryProbe implements AutoCloseable {
     /** Creates, syncs, renames and deletes a small file. Overwriting an existing file would succeed on a full disk. */
     static void writeFile(Path directory) throws IOException {
         Path file = directory.resolve("write-probe");
-        Durable.replace(file, "probe\n");
+        DurableFiles.replace(file, "probe\n");
         Files.deleteIfExists(file);
     }
 
@@ -70,7 +70,7 @@ final class StateDirectoryProbe implements AutoCloseable {
         while (!closed) {
             writingSinceNanos = ticker.nanos();
             try {
-                write.to(directory);
+                writer.write(directory);
                 failure = null;
             } catch (IOException e) {
                 failure = notWritable(

@@ -6,10 +6,10 @@ import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Patience;
 import org.haarbiter.agent.process.HostLock;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -30,7 +30,7 @@ final class StopHook {
      * The time that a slow server gets to close. Added to the time in which systemd notices a stalled agent, it is less than the masters
      * wait.
      */
-    private static final long CLOSING_NANOS = 1_000_000_000;
+    private static final long FENCE_GRACE_NANOS = 1_000_000_000;
 
     /**
      * One part in this many of the time limit is spent on a server that isn't there at all. Such a server has no process that could write, and the next agent waits for this
@@ -39,10 +39,10 @@ final class StopHook {
     private static final int ABSENT_FRACTION = 10;
 
     /** The time limit: longer than a server takes to come up, or to be freed from memory. */
-    static final Duration LIMIT = Duration.ofSeconds(20);
+    static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     /** The time limit among other servers. They stay fenced until the hook ends, and the next agent goes on where it gave up. */
-    static final Duration SHARED_LIMIT = Duration.ofSeconds(2);
+    static final Duration MULTI_SERVER_TIMEOUT = Duration.ofSeconds(2);
 
     private StopHook() {}
 
@@ -51,20 +51,20 @@ final class StopHook {
      *
      * @return false if the server must be fenced and may still accept writes
      */
-    static boolean fence(AgentSettings settings, Engine engine, Duration limit) {
-        if (!EpochFile.exists(settings.stateDirectory()) && !markedAsAdopted(settings, engine)) {
+    static boolean fence(AgentSettings settings, Engine engine, Duration timeout) {
+        if (!EpochFile.exists(settings.stateDirectory()) && !isMarkedAsAdopted(settings, engine)) {
             LOG.info("the server is left as it is: its member was never adopted");
             return true;
         }
         return fence(
                 engine,
-                Duration.ofMillis(settings.timing().hungMillis()),
+                Duration.ofMillis(settings.timing().probeTimeoutMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
-                limit);
+                timeout);
     }
 
     /** True if these settings are those of a second agent, which has never managed the server and was kept from starting by the first. */
-    static boolean managedByAnotherAgent(AgentSettings settings) {
+    static boolean isManagedByAnotherAgent(AgentSettings settings) {
         if (EpochFile.exists(settings.stateDirectory())) {
             return false;
         }
@@ -76,12 +76,12 @@ final class StopHook {
         }
     }
 
-    private static boolean markedAsAdopted(AgentSettings settings, Engine engine) {
+    private static boolean isMarkedAsAdopted(AgentSettings settings, Engine engine) {
         if (engine.dataDirectory() == null) {
             // The engine may learn the directory from the server.
-            engine.observe(Duration.ofMillis(settings.timing().hungMillis()));
+            engine.observe(Duration.ofMillis(settings.timing().probeTimeoutMillis()));
         }
-        return engine.showsAdoption()
+        return engine.hasAdoptionMarker()
                 || AdoptionMarker.exists(
                         settings.identity().group(), settings.identity().member(), engine.dataDirectory());
     }
@@ -89,7 +89,7 @@ final class StopHook {
     /** The same with an engine of its own, in a process that goes on. The log says how it went. */
     static void fenceAndClose(AgentSettings settings) {
         try (Engine engine = settings.server().open()) {
-            fence(settings, engine, LIMIT);
+            fence(settings, engine, TIMEOUT);
         }
     }
 
@@ -98,7 +98,7 @@ final class StopHook {
      *
      * @return true where the server shall be left as it is; null where systemd told nothing
      */
-    static @Nullable Boolean clean(Map<String, String> environment) {
+    static @Nullable Boolean wasCleanStop(Map<String, String> environment) {
         String result = environment.get("SERVICE_RESULT");
         if (result == null || result.isEmpty()) {
             return null;
@@ -107,7 +107,7 @@ final class StopHook {
     }
 
     /** How the agent ended, for the log. */
-    static String ending(Map<String, String> environment) {
+    static String describeExit(Map<String, String> environment) {
         return "result " + environment.getOrDefault("SERVICE_RESULT", "?") + ", "
                 + environment.getOrDefault("EXIT_CODE", "?") + " "
                 + environment.getOrDefault("EXIT_STATUS", "?");
@@ -116,34 +116,34 @@ final class StopHook {
     /**
      * Fences the server if it must be fenced.
      *
-     * @param look the longest a probe of the server may take
-     * @param fence the longest a fence may take
-     * @param limit how long the hook goes on trying
+     * @param probeTimeout the longest a probe of the server may take
+     * @param fenceTimeout the longest a fence may take
+     * @param timeout how long the hook goes on trying
      * @return whether it is sure now that the server takes no writes
      */
-    static boolean fence(Engine engine, Duration look, Duration fence, Duration limit) {
+    static boolean fence(Engine engine, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
         long start = System.nanoTime();
         boolean fenced = false;
         String problem = "";
         while (true) {
-            Observation seen = engine.observe(look);
-            if (seen.state() == ServerState.DEAD || seen.state() == ServerState.STARTING) {
-                LOG.info("the server takes no writes ({}), and comes up fenced", seen.detail());
+            Observation observation = engine.observe(probeTimeout);
+            if (observation.state() == ServerState.DEAD || observation.state() == ServerState.STARTING) {
+                LOG.info("the server takes no writes ({}), and comes up fenced", observation.detail());
                 return true;
             }
-            if (seen.standsBy() && seen.state() == ServerState.RUNNING) {
+            if (observation.isStandby() && observation.state() == ServerState.RUNNING) {
                 LOG.info("the cluster is left as it is: another agent speaks for it");
                 return true;
             }
-            boolean closed = !seen.writable() && seen.state() == ServerState.RUNNING;
-            if (closed && seen.receiving()) {
+            boolean readOnly = !observation.writable() && observation.state() == ServerState.RUNNING;
+            if (readOnly && observation.receiving()) {
                 // One that is being promoted has had its input cut.
-                LOG.info("the server is left as it is: it refuses writes and receives from {}", seen.source());
+                LOG.info("the server is left as it is: it refuses writes and receives from {}", observation.source());
                 return true;
             }
-            if (closed && fenced) {
-                if (seen.source() != null) {
-                    seal(engine, fence);
+            if (readOnly && fenced) {
+                if (observation.source() != null) {
+                    seal(engine, fenceTimeout);
                 }
                 LOG.warn(
                         "the server is fenced, after {} ms of this hook's work",
@@ -152,21 +152,23 @@ final class StopHook {
             }
             try {
                 engine.fence(
-                        fence,
-                        slowToClose(engine, seen) ? () -> start + CLOSING_NANOS - System.nanoTime() : Patience.NONE);
+                        fenceTimeout,
+                        allowsSlowFence(engine, observation)
+                                ? () -> start + FENCE_GRACE_NANOS - System.nanoTime()
+                                : GracePeriod.NONE);
                 fenced = true;
             } catch (EngineException e) {
                 fenced = false;
-                problem = e.getMessage() + (seen.detail().isEmpty() ? "" : "; " + seen.detail());
+                problem = e.getMessage() + (observation.detail().isEmpty() ? "" : "; " + observation.detail());
             }
-            boolean absent =
-                    seen.state() == ServerState.UNKNOWN && seen.instance().isEmpty();
-            Duration patience = absent ? limit.dividedBy(ABSENT_FRACTION) : limit;
-            if (System.nanoTime() - start > patience.toNanos()) {
+            boolean absent = observation.state() == ServerState.UNKNOWN
+                    && observation.instance().isEmpty();
+            Duration gracePeriod = absent ? timeout.dividedBy(ABSENT_FRACTION) : timeout;
+            if (System.nanoTime() - start > gracePeriod.toNanos()) {
                 if (fenced) {
                     LOG.warn("the server's clients are cut; it isn't read-only yet, since commits still wait");
                 } else {
-                    LOG.error("the server couldn't be fenced within {} ms: {}", patience.toMillis(), problem);
+                    LOG.error("the server couldn't be fenced within {} ms: {}", gracePeriod.toMillis(), problem);
                 }
                 return fenced;
             }
@@ -178,18 +180,18 @@ final class StopHook {
      * True if the server needn't be killed for being slow to close. No client hears of its writes once its replicas are sealed, and no
      * member is promoted before that.
      */
-    private static boolean slowToClose(Engine engine, Observation seen) {
-        return seen.acknowledgersRequired() > 0
-                && engine.traits().positionKind().acknowledgersLimit() > 0;
+    private static boolean allowsSlowFence(Engine engine, Observation observation) {
+        return observation.requiredAcks() > 0
+                && engine.capabilities().positionKind().maxRequiredAcks() > 0;
     }
 
     /**
      * Seals the server. Its source may be gone for good, or be a primary again some day. Nobody counts on what a server without an agent
      * acknowledges to that source.
      */
-    private static void seal(Engine engine, Duration limit) {
+    private static void seal(Engine engine, Duration timeout) {
         try {
-            engine.seal(limit);
+            engine.seal(timeout);
         } catch (EngineException e) {
             LOG.warn("the server may go on to follow the source that it has: {}", e.getMessage());
         }

@@ -5,7 +5,7 @@ import java.net.ConnectException;
 import java.net.NoRouteToHostException;
 import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 
 /** Why there is no connection to another member's server, in an operator's words. */
 public final class ConnectFailure {
@@ -14,9 +14,9 @@ public final class ConnectFailure {
     /**
      * A sentence with what to do.
      *
-     * @param listening the server's settings that say where it listens
+     * @param listenSettings the server's settings that say where it listens
      */
-    public static String sentence(Endpoint server, IOException e, String listening) {
+    public static String message(HostPort server, IOException e, String listenSettings) {
         if (e instanceof UnknownHostException) {
             return "host name " + server.host() + " isn't known here: mend DNS, or 'address' in its agent's settings";
         }
@@ -24,7 +24,8 @@ public final class ConnectFailure {
             return "no answer from " + server + ": check firewalls, and 'address' in its agent's settings";
         }
         return e instanceof ConnectException
-                ? "nobody listens at " + server + ": check " + listening + ", and 'address' in its agent's settings"
+                ? "nobody listens at " + server + ": check " + listenSettings
+                        + ", and 'address' in its agent's settings"
                 : "can't connect to " + server + ": " + e.getMessage();
     }
 }

@@ -4,9 +4,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Unreached;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,19 +19,19 @@ import org.jspecify.annotations.Nullable;
 public interface Engine extends AutoCloseable {
 
     /** The traits that rules and agent may know of the engine without knowing its name; constant. */
-    Traits traits();
+    EngineCapabilities capabilities();
 
     /**
      * Looks at the server. A condition of the server is an answer, not an exception: dead, hung, refusing, starting and
      * "can't tell" are {@link Observation#state()}s with a sentence.
      */
-    Observation observe(Duration limit);
+    Observation observe(Duration timeout);
 
     /**
      * Has {@code listener} called at the first sign that the process ends, from any thread, within milliseconds and once
      * for each process. Called once, before the first {@link #observe}.
      */
-    void onDeath(DeathListener listener);
+    void onExit(ExitListener listener);
 
     /** The server's data directory as the agent reaches it; null if the agent keeps no files there. Any thread; does not block. */
     default @Nullable Path dataDirectory() {
@@ -42,7 +42,7 @@ public interface Engine extends AutoCloseable {
      * True if the last probe showed that an agent has managed the server since it started. For engines without a {@link #dataDirectory},
      * which keep this evidence in the server. Any thread; does not block.
      */
-    default boolean showsAdoption() {
+    default boolean hasAdoptionMarker() {
         return false;
     }
 
@@ -64,14 +64,14 @@ public interface Engine extends AutoCloseable {
      * ladder: ask, cut the clients, kill the process; the last rung always works. When it returns, nothing more can be
      * acknowledged. It holds over a restart because servers are configured to start fenced.
      *
-     * @param limit how long an engine that speaks over the network may take to be asked
-     * @param patience a server that is merely slow isn't killed while some is left
+     * @param timeout how long an engine that speaks over the network may take to be asked
+     * @param gracePeriod a server that is merely slow isn't killed while some is left
      */
-    void fence(Duration limit, Patience patience) throws EngineException;
+    void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException;
 
     /** Fences a server that must be closed now, without any patience. */
-    default void fence(Duration limit) throws EngineException {
-        fence(limit, Patience.NONE);
+    default void fence(Duration timeout) throws EngineException {
+        fence(timeout, GracePeriod.NONE);
     }
 
     /**
@@ -82,7 +82,7 @@ public interface Engine extends AutoCloseable {
      *     the switch waits for that position. Null if only a probe can tell
      */
     @Nullable
-    Observation drain(Duration limit) throws EngineException;
+    Observation drain(Duration timeout) throws EngineException;
 
     /**
      * Stops receiving from, and acknowledging to, any source; what was received goes on being applied. On a former primary it ends the
@@ -93,20 +93,20 @@ public interface Engine extends AutoCloseable {
      *     only a probe can tell
      */
     @Nullable
-    Observation seal(Duration limit) throws EngineException;
+    Observation seal(Duration timeout) throws EngineException;
 
     /**
      * Applies everything up to {@code promotion.upTo()}, then opens writes.
      *
-     * @param permitted asked immediately before writes open; where it says no, they stay closed and this throws
+     * @param leaseValid asked immediately before writes open; where it says no, they stay closed and this throws
      */
-    void promote(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException;
+    void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException;
 
     /** Does what promotion left for after the opening: forgets the old source, enables events and the like. */
-    void settle(Duration limit) throws EngineException;
+    void finishPromotion(Duration timeout) throws EngineException;
 
     /** Refuses client writes, allows reads, and follows the source. */
-    void follow(Following following, Duration limit) throws EngineException;
+    void follow(FollowRequest request, Duration timeout) throws EngineException;
 
     /**
      * Closes the network connections of applications to a former primary, so that their pools resolve the write name again. Replicas,
@@ -114,17 +114,17 @@ public interface Engine extends AutoCloseable {
      *
      * @return the number of closed connections; 0 for an engine that cannot close connections
      */
-    default int disconnectClients(Duration limit) throws EngineException {
+    default int disconnectClients(Duration timeout) throws EngineException {
         return 0;
     }
 
     /**
      * Sets how many acknowledgements each commit of this open primary waits for, without time limit; 0 for none.
      *
-     * @param before the number that commits were last seen to wait for. If the number differs now, somebody else has changed it. The
+     * @param expectedAcks the number that commits were last seen to wait for. If the number differs now, somebody else has changed it. The
      *     call then throws and changes nothing, so that a probe can report the change first
      */
-    void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException;
+    void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException;
 
     /**
      * Saves the transactions that this server holds and the primary lacks, before anything overwrites them. For a fenced and
@@ -138,10 +138,11 @@ public interface Engine extends AutoCloseable {
      *     file then
      */
     @Nullable
-    Surplus keepSurplus(String primaryPosition, Path directory, Duration limit) throws EngineException;
+    ErrantTransactions exportErrantTransactions(String primaryPosition, Path directory, Duration timeout)
+            throws EngineException;
 
     /**
-     * Replaces all data of this server by a copy of the donor's. What this server held is gone: {@link #keepSurplus} comes first.
+     * Replaces all data of this server by a copy of the donor's. What this server held is gone: {@link #exportErrantTransactions} comes first.
      * When it returns, the server is fenced as {@link #fence} leaves it, follows nobody, has kept its own identity, and its
      * position is the donor's at the copy's end; {@link #follow} makes it a replica.
      *
@@ -160,7 +161,7 @@ public interface Engine extends AutoCloseable {
      * @param progress told from the calling thread, about twice a second
      * @throws EngineException where it failed; the message says whether the data is as before (then there is no marker)
      */
-    void rebuild(Endpoint donor, Progress progress, Duration limit) throws EngineException;
+    void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException;
 
     /**
      * Tries whether a replica beside this agent could follow the given server. It connects and logs in as a replica, with what
@@ -169,12 +170,12 @@ public interface Engine extends AutoCloseable {
      * @param server another server of the group, as its replicas reach it
      * @return why a replica couldn't follow; null if it could, if that can't be told, or if members don't follow each other
      */
-    default @Nullable Unreached unreachable(Endpoint server, Duration limit) {
+    default @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         return null;
     }
 
     /** The limits of the engine's own ports, with their refusals. */
-    default List<PortLimits> ports() {
+    default List<ConnectionLimits> connectionLimits() {
         return List.of();
     }
 

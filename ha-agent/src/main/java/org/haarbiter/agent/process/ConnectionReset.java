@@ -10,9 +10,9 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,38 +35,38 @@ public final class ConnectionReset implements AutoCloseable {
     private static final short NLM_F_ACK = 4;
     private static final short NLM_F_DUMP = 0x300;
     private static final byte IPPROTO_TCP = 6;
-    private static final int HEADER = 16;
-    private static final int REQUEST = HEADER + 56;
-    private static final int ID = 48;
-    private static final int INODE = 68;
+    private static final int HEADER_BYTES = 16;
+    private static final int REQUEST_BYTES = HEADER_BYTES + 56;
+    private static final int ID_BYTES = 48;
+    private static final int INODE_OFFSET = 68;
     private static final int LISTEN_STATE = 10;
     private static final int SYN_SENT_STATE = 2;
 
     /** The TCP states in which a client may be waiting at the other end: established, syn-recv, fin-wait 1 and 2, close-wait. */
     private static final int OPEN_STATES = 1 << 1 | 1 << 3 | 1 << 4 | 1 << 5 | 1 << 8;
 
-    private static final int BATCH = 400;
+    private static final int BATCH_SIZE = 400;
     private static final int BUFFER_BYTES = 64 * 1024;
-    private static final long ANSWER_NANOS = 200_000_000;
+    private static final long RESPONSE_TIMEOUT_NANOS = 200_000_000;
 
     private final int port;
     private final byte[][] addresses;
-    private final Memory out = new Memory((long) BATCH * REQUEST);
+    private final Memory out = new Memory((long) BATCH_SIZE * REQUEST_BYTES);
     private final ByteBuffer outBytes = out.getByteBuffer(0, out.size()).order(ByteOrder.nativeOrder());
     private final Memory in = new Memory(BUFFER_BYTES);
     private final ByteBuffer inBytes = in.getByteBuffer(0, BUFFER_BYTES).order(ByteOrder.nativeOrder());
     private final Memory pollFd = new Memory(8);
-    private final byte[] id = new byte[ID];
-    private final byte[] local = new byte[16];
-    private byte[] found = new byte[BATCH * (ID + 1)];
+    private final byte[] id = new byte[ID_BYTES];
+    private final byte[] localAddress = new byte[16];
+    private byte[] found = new byte[BATCH_SIZE * (ID_BYTES + 1)];
     private int foundCount;
-    private boolean everyAddress4;
-    private boolean everyAddress6;
-    private boolean listeners6;
-    private boolean keepListeners;
+    private boolean wildcardIpv4;
+    private boolean wildcardIpv6;
+    private boolean hasIpv6Listener;
+    private boolean includeListeners;
 
     /** The sockets to look for by their inodes; null while the server's port is what counts. */
-    private @Nullable Set<Integer> outgoing;
+    private @Nullable Set<Integer> outgoingInodes;
 
     private int fd = -1;
     private final @Nullable Problem unavailable;
@@ -76,7 +76,7 @@ public final class ConnectionReset implements AutoCloseable {
      *
      * @param server the address that the server's clients connect to; its name is looked up now, not at a death
      */
-    public ConnectionReset(Endpoint server) {
+    public ConnectionReset(HostPort server) {
         this.port = server.port();
         byte[][] found = {};
         Problem problem = null;
@@ -84,7 +84,7 @@ public final class ConnectionReset implements AutoCloseable {
             InetAddress[] all = InetAddress.getAllByName(server.host());
             found = new byte[all.length][];
             for (int i = 0; i < all.length; i++) {
-                found[i] = mapped(all[i].getAddress());
+                found[i] = toIpv6(all[i].getAddress());
             }
         } catch (UnknownHostException e) {
             problem = cannotReset(
@@ -92,7 +92,7 @@ public final class ConnectionReset implements AutoCloseable {
                     "Check the agent's address setting and the name service.");
         }
         this.addresses = found;
-        this.unavailable = problem == null ? tryOut() : problem;
+        this.unavailable = problem == null ? probeSupport() : problem;
     }
 
     private static Problem cannotReset(String cause, String remedy) {
@@ -103,7 +103,7 @@ public final class ConnectionReset implements AutoCloseable {
                 remedy);
     }
 
-    private synchronized @Nullable Problem tryOut() {
+    private synchronized @Nullable Problem probeSupport() {
         try {
             fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
             pollFd.setInt(0, fd);
@@ -112,8 +112,8 @@ public final class ConnectionReset implements AutoCloseable {
             Arrays.fill(id, (byte) 0);
             id[0] = 0;
             id[1] = 1;
-            request(0, SOCK_DESTROY, (short) (NLM_F_REQUEST | NLM_F_ACK), AF_INET, 0, id, 0);
-            LibC.send(fd, out, REQUEST, 0);
+            writeRequest(0, SOCK_DESTROY, (short) (NLM_F_REQUEST | NLM_F_ACK), AF_INET, 0, id, 0);
+            LibC.send(fd, out, REQUEST_BYTES, 0);
             int error = firstError();
             if (error == LibC.EPERM || error == LibC.EACCES) {
                 return cannotReset(
@@ -126,7 +126,7 @@ public final class ConnectionReset implements AutoCloseable {
             return null;
         } catch (LastErrorException e) {
             return cannotReset(
-                    "the kernel's socket diagnostics are unavailable (" + LibC.text(e) + ")",
+                    "the kernel's socket diagnostics are unavailable (" + LibC.describe(e) + ")",
                     "Allow the agent to open AF_NETLINK sockets.");
         }
     }
@@ -150,16 +150,16 @@ public final class ConnectionReset implements AutoCloseable {
         }
         try {
             Set<Integer> inodes = owner.sockets();
-            outgoing = inodes;
+            outgoingInodes = inodes;
             foundCount = 0;
-            skipAnswers();
+            discardResponses();
             find(AF_INET, OPEN_STATES | 1 << SYN_SENT_STATE, 0, port);
             find(AF_INET6, OPEN_STATES | 1 << SYN_SENT_STATE, 0, port);
-            return endFound();
+            return destroyFound();
         } catch (LastErrorException | IOException e) {
             return -1;
         } finally {
-            outgoing = null;
+            outgoingInodes = null;
         }
     }
 
@@ -184,57 +184,57 @@ public final class ConnectionReset implements AutoCloseable {
     /**
      * Ends all connections to the server's port and address, and closes the listeners there, so that new connections are refused.
      *
-     * @param dying whether the listeners just found belong to a dying server. Asked after they were found: a successor that is already
+     * @param exiting whether the listeners just found belong to a dying server. Asked after they were found: a successor that is already
      *     there would otherwise lose its listener for good
      * @return the number of sockets ended; -1 if they can't be ended
      */
-    public int reset(BooleanSupplier dying) {
-        return reset(true, dying);
+    public int reset(BooleanSupplier exiting) {
+        return reset(true, exiting);
     }
 
-    synchronized int reset(boolean listenersToo, BooleanSupplier dying) {
+    synchronized int reset(boolean withListeners, BooleanSupplier exiting) {
         if (unavailable != null || fd < 0) {
             return -1;
         }
         try {
-            find(listenersToo);
-            if (!dying.getAsBoolean()) {
+            find(withListeners);
+            if (!exiting.getAsBoolean()) {
                 // Its end has closed all that was its own.
                 return 0;
             }
-            return endFound();
+            return destroyFound();
         } catch (LastErrorException e) {
             return -1;
         }
     }
 
-    private int endFound() {
-        int ended = 0;
-        while (ended < foundCount) {
-            int batch = Math.min(BATCH, foundCount - ended);
+    private int destroyFound() {
+        int destroyed = 0;
+        while (destroyed < foundCount) {
+            int batch = Math.min(BATCH_SIZE, foundCount - destroyed);
             for (int i = 0; i < batch; i++) {
-                int at = (ended + i) * (ID + 1);
-                request(i * REQUEST, SOCK_DESTROY, NLM_F_REQUEST, found[at], 0, found, at + 1);
+                int offset = (destroyed + i) * (ID_BYTES + 1);
+                writeRequest(i * REQUEST_BYTES, SOCK_DESTROY, NLM_F_REQUEST, found[offset], 0, found, offset + 1);
             }
-            LibC.send(fd, out, (long) batch * REQUEST, 0);
-            ended += batch;
+            LibC.send(fd, out, (long) batch * REQUEST_BYTES, 0);
+            destroyed += batch;
         }
-        skipAnswers();
-        return ended;
+        discardResponses();
+        return destroyed;
     }
 
-    private void find(boolean listenersToo) {
+    private void find(boolean withListeners) {
         foundCount = 0;
-        everyAddress4 = false;
-        everyAddress6 = false;
-        listeners6 = false;
-        keepListeners = listenersToo;
-        skipAnswers();
+        wildcardIpv4 = false;
+        wildcardIpv6 = false;
+        hasIpv6Listener = false;
+        includeListeners = withListeners;
+        discardResponses();
         // The kernel goes through its listeners first, so that it is known in time whether all addresses are the
         // server's.
         find(AF_INET, OPEN_STATES | 1 << LISTEN_STATE, port, 0);
         find(AF_INET6, 1 << LISTEN_STATE, port, 0);
-        if (listeners6) {
+        if (hasIpv6Listener) {
             find(AF_INET6, OPEN_STATES, port, 0);
         }
     }
@@ -245,89 +245,89 @@ public final class ConnectionReset implements AutoCloseable {
         id[1] = (byte) localPort;
         id[2] = (byte) (remotePort >> 8);
         id[3] = (byte) remotePort;
-        request(0, SOCK_DIAG_BY_FAMILY, (short) (NLM_F_REQUEST | NLM_F_DUMP), family, states, id, 0);
-        LibC.send(fd, out, REQUEST, 0);
+        writeRequest(0, SOCK_DIAG_BY_FAMILY, (short) (NLM_F_REQUEST | NLM_F_DUMP), family, states, id, 0);
+        LibC.send(fd, out, REQUEST_BYTES, 0);
         while (true) {
             int length = receive();
             if (length < 0) {
                 return;
             }
-            int at = 0;
-            while (at + HEADER <= length) {
-                int size = inBytes.getInt(at);
-                short type = inBytes.getShort(at + 4);
-                if (type == NLMSG_DONE || type == NLMSG_ERROR || size < HEADER) {
+            int offset = 0;
+            while (offset + HEADER_BYTES <= length) {
+                int size = inBytes.getInt(offset);
+                short type = inBytes.getShort(offset + 4);
+                if (type == NLMSG_DONE || type == NLMSG_ERROR || size < HEADER_BYTES) {
                     return;
                 }
-                if (type == SOCK_DIAG_BY_FAMILY && size >= HEADER + INODE + 4) {
-                    keep(at + HEADER);
+                if (type == SOCK_DIAG_BY_FAMILY && size >= HEADER_BYTES + INODE_OFFSET + 4) {
+                    collectIfMatching(offset + HEADER_BYTES);
                 }
-                at += (size + 3) & ~3;
+                offset += (size + 3) & ~3;
             }
         }
     }
 
-    private void keep(int message) {
-        byte family = inBytes.get(message);
-        byte state = inBytes.get(message + 1);
-        inBytes.get(message + 4, id);
+    private void collectIfMatching(int messageOffset) {
+        byte family = inBytes.get(messageOffset);
+        byte state = inBytes.get(messageOffset + 1);
+        inBytes.get(messageOffset + 4, id);
         int foundPort = (id[0] & 0xff) << 8 | (id[1] & 0xff);
-        Set<Integer> owned = outgoing;
-        if (owned != null) {
-            if (foundPort != port && owned.contains(inBytes.getInt(message + INODE))) {
+        Set<Integer> inodes = outgoingInodes;
+        if (inodes != null) {
+            if (foundPort != port && inodes.contains(inBytes.getInt(messageOffset + INODE_OFFSET))) {
                 add(family);
             }
             return;
         }
-        if (foundPort != port || !isServers(family, state)) {
+        if (foundPort != port || !belongsToServer(family, state)) {
             return;
         }
         if (state == LISTEN_STATE && family == AF_INET6) {
-            listeners6 = true;
+            hasIpv6Listener = true;
         }
-        if (state == LISTEN_STATE && !keepListeners) {
+        if (state == LISTEN_STATE && !includeListeners) {
             return;
         }
         add(family);
     }
 
     private void add(byte family) {
-        int at = foundCount * (ID + 1);
-        if (at + ID + 1 > found.length) {
+        int offset = foundCount * (ID_BYTES + 1);
+        if (offset + ID_BYTES + 1 > found.length) {
             found = Arrays.copyOf(found, found.length * 2);
         }
-        found[at] = family;
-        System.arraycopy(id, 0, found, at + 1, ID);
+        found[offset] = family;
+        System.arraycopy(id, 0, found, offset + 1, ID_BYTES);
         foundCount++;
     }
 
-    private boolean isServers(byte family, byte state) {
+    private boolean belongsToServer(byte family, byte state) {
         if (family == AF_INET) {
-            Arrays.fill(local, (byte) 0);
-            local[10] = (byte) 0xff;
-            local[11] = (byte) 0xff;
-            System.arraycopy(id, 4, local, 12, 4);
+            Arrays.fill(localAddress, (byte) 0);
+            localAddress[10] = (byte) 0xff;
+            localAddress[11] = (byte) 0xff;
+            System.arraycopy(id, 4, localAddress, 12, 4);
         } else {
-            System.arraycopy(id, 4, local, 0, 16);
+            System.arraycopy(id, 4, localAddress, 0, 16);
         }
         for (byte[] address : addresses) {
-            if (Arrays.equals(address, local)) {
+            if (Arrays.equals(address, localAddress)) {
                 return true;
             }
         }
         // Who listens at this port on all addresses leaves no room for another at the server's: then all of them are
         // its.
-        if (state == LISTEN_STATE && isAny(family)) {
+        if (state == LISTEN_STATE && isWildcard(family)) {
             if (family == AF_INET) {
-                everyAddress4 = true;
+                wildcardIpv4 = true;
             } else {
-                everyAddress6 = true;
+                wildcardIpv6 = true;
             }
         }
-        return family == AF_INET ? everyAddress4 : everyAddress6;
+        return family == AF_INET ? wildcardIpv4 : wildcardIpv6;
     }
 
-    private boolean isAny(byte family) {
+    private boolean isWildcard(byte family) {
         int last = family == AF_INET ? 8 : 20;
         for (int i = 4; i < last; i++) {
             if (id[i] != 0) {
@@ -337,60 +337,60 @@ public final class ConnectionReset implements AutoCloseable {
         return true;
     }
 
-    private void request(int at, short type, short flags, int family, int states, byte[] ids, int idAt) {
-        outBytes.putInt(at, REQUEST);
-        outBytes.putShort(at + 4, type);
-        outBytes.putShort(at + 6, flags);
-        outBytes.putInt(at + 8, 1);
-        outBytes.putInt(at + 12, 0);
-        outBytes.put(at + 16, (byte) family);
-        outBytes.put(at + 17, IPPROTO_TCP);
-        outBytes.put(at + 18, (byte) 0);
-        outBytes.put(at + 19, (byte) 0);
-        outBytes.putInt(at + 20, states);
-        outBytes.put(at + 24, ids, idAt, ID);
+    private void writeRequest(int offset, short type, short flags, int family, int states, byte[] ids, int idOffset) {
+        outBytes.putInt(offset, REQUEST_BYTES);
+        outBytes.putShort(offset + 4, type);
+        outBytes.putShort(offset + 6, flags);
+        outBytes.putInt(offset + 8, 1);
+        outBytes.putInt(offset + 12, 0);
+        outBytes.put(offset + 16, (byte) family);
+        outBytes.put(offset + 17, IPPROTO_TCP);
+        outBytes.put(offset + 18, (byte) 0);
+        outBytes.put(offset + 19, (byte) 0);
+        outBytes.putInt(offset + 20, states);
+        outBytes.put(offset + 24, ids, idOffset, ID_BYTES);
     }
 
     private int firstError() {
         int length = receive();
-        if (length >= HEADER + 4 && inBytes.getShort(4) == NLMSG_ERROR) {
-            return -inBytes.getInt(HEADER);
+        if (length >= HEADER_BYTES + 4 && inBytes.getShort(4) == NLMSG_ERROR) {
+            return -inBytes.getInt(HEADER_BYTES);
         }
         return 0;
     }
 
     private int receive() {
-        long deadline = System.nanoTime() + ANSWER_NANOS;
+        long deadline = System.nanoTime() + RESPONSE_TIMEOUT_NANOS;
         while (System.nanoTime() - deadline < 0) {
-            if (readable(10)) {
+            if (awaitReadable(10)) {
                 return (int) LibC.recv(fd, in, BUFFER_BYTES, LibC.MSG_DONTWAIT);
             }
         }
         return -1;
     }
 
-    private void skipAnswers() {
-        while (readable(0)) {
+    private void discardResponses() {
+        while (awaitReadable(0)) {
             if (LibC.recv(fd, in, BUFFER_BYTES, LibC.MSG_DONTWAIT) <= 0) {
                 return;
             }
         }
     }
 
-    private boolean readable(int millis) {
+    private boolean awaitReadable(int timeoutMillis) {
         pollFd.setShort(6, (short) 0);
-        return LibC.poll(pollFd, 1, millis) > 0;
+        return LibC.poll(pollFd, 1, timeoutMillis) > 0;
     }
 
-    private static byte[] mapped(byte[] address) {
+    private static byte[] toIpv6(byte[] address) {
         if (address.length == 16) {
             return address;
         }
-        byte[] long6 = new byte[16];
-        long6[10] = (byte) 0xff;
-        long6[11] = (byte) 0xff;
-        System.arraycopy(address, 0, long6, 12, 4);
-        return long6;
+        byte[] mapped = new byte[16];
+        mapped[10] = (byte) 0xff;
+        mapped[11] = (byte) 0xff;
+        System.arraycopy(address, 0, mapped, 12, 4);
+        return mapped;
     }
 
     @Override

@@ -31,16 +31,16 @@ final class ExitEvents implements AutoCloseable {
     static final int EVENT_COREDUMP = 0x40000000;
 
     // Where the fields are, counted from the start of a datagram: netlink header, connector header, event.
-    static final int AT_ID = 16;
-    static final int AT_WHAT = 36;
-    static final int AT_ACK_ERROR = 52;
-    static final int AT_TGID = 56;
+    static final int ID_OFFSET = 16;
+    static final int EVENT_TYPE_OFFSET = 36;
+    static final int ACK_ERROR_OFFSET = 52;
+    static final int TGID_OFFSET = 56;
     static final int EVENT_BYTES = 60;
 
     private static final int SUBSCRIBE_BYTES = 40;
     private static final int BUFFER_BYTES = 4096;
-    private static final int FILTER_STEPS = 8;
-    private static final long TRIAL_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
+    private static final int FILTER_LENGTH = 8;
+    private static final long SELF_TEST_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(300);
 
     private static final short LOAD_WORD = 0x20;
     private static final short JUMP_IF_EQUAL = 0x15;
@@ -49,7 +49,7 @@ final class ExitEvents implements AutoCloseable {
     private final Memory buffer = new Memory(BUFFER_BYTES);
     private final ByteBuffer bytes = buffer.getByteBuffer(0, BUFFER_BYTES).order(ByteOrder.nativeOrder());
     private final Memory pollFd = new Memory(8);
-    private final Memory steps = new Memory(8L * FILTER_STEPS);
+    private final Memory instructions = new Memory(8L * FILTER_LENGTH);
     private final Memory program = new Memory(16);
     private final @Nullable String unavailable;
     private int fd = -1;
@@ -62,7 +62,7 @@ final class ExitEvents implements AutoCloseable {
         try {
             problem = subscribe();
         } catch (LastErrorException e) {
-            problem = reason(e.getErrorCode(), LibC.text(e));
+            problem = describeError(e.getErrorCode(), LibC.describe(e));
         }
         unavailable = problem;
         if (problem != null) {
@@ -75,35 +75,35 @@ final class ExitEvents implements AutoCloseable {
         pollFd.setInt(0, fd);
         pollFd.setShort(4, (short) LibC.POLLIN);
         // The filter comes before the subscription, so that no other process's event ever gets in.
-        of(LibC.getpid());
+        watch(LibC.getpid());
         try (Memory address = new Memory(12)) {
             address.clear();
             address.setShort(0, (short) AF_NETLINK);
             address.setInt(8, CN_IDX_PROC);
             LibC.bind(fd, address, 12);
         }
-        ask(PROC_CN_MCAST_LISTEN);
-        Thread trial = new Thread(() -> {}, "exit-events-trial");
-        trial.setDaemon(true);
-        trial.start();
-        long deadline = System.nanoTime() + TRIAL_NANOS;
+        sendControl(PROC_CN_MCAST_LISTEN);
+        Thread testThread = new Thread(() -> {}, "exit-events-trial");
+        testThread.setDaemon(true);
+        testThread.start();
+        long deadline = System.nanoTime() + SELF_TEST_TIMEOUT_NANOS;
         while (System.nanoTime() - deadline < 0) {
-            if (!readable(10)) {
+            if (!awaitReadable(10)) {
                 continue;
             }
             int length = (int) LibC.recv(fd, buffer, BUFFER_BYTES, LibC.MSG_DONTWAIT);
-            int error = refusal(bytes, length);
+            int error = subscriptionError(bytes, length);
             if (error != 0) {
-                return reason(error, "errno " + error);
+                return describeError(error, "errno " + error);
             }
-            if (tellsOfEnd(bytes, length, pid)) {
+            if (isExitEvent(bytes, length, pid)) {
                 return null;
             }
         }
         return "the kernel doesn't send them here: the agent must run in the host's own user and pid namespaces";
     }
 
-    private static String reason(int error, String text) {
+    private static String describeError(int error, String text) {
         return switch (error) {
             case LibC.EPERM, LibC.EACCES ->
                 "the agent lacks CAP_NET_ADMIN (systemd: AmbientCapabilities=CAP_NET_ADMIN)";
@@ -115,15 +115,15 @@ final class ExitEvents implements AutoCloseable {
         };
     }
 
-    private void ask(int operation) {
+    private void sendControl(int operation) {
         try (Memory request = new Memory(SUBSCRIBE_BYTES)) {
             request.clear();
             request.setInt(0, SUBSCRIBE_BYTES);
             request.setShort(4, NLMSG_DONE);
-            request.setInt(AT_ID, CN_IDX_PROC);
-            request.setInt(AT_ID + 4, CN_VAL_PROC);
+            request.setInt(ID_OFFSET, CN_IDX_PROC);
+            request.setInt(ID_OFFSET + 4, CN_VAL_PROC);
             request.setShort(32, (short) 4);
-            request.setInt(AT_WHAT, operation);
+            request.setInt(EVENT_TYPE_OFFSET, operation);
             LibC.send(fd, request, SUBSCRIBE_BYTES, 0);
         }
     }
@@ -140,80 +140,82 @@ final class ExitEvents implements AutoCloseable {
     }
 
     /** Listens for the threads of this process from now on, and of no other. Throws if the kernel accepts no filter. */
-    void of(int process) {
-        pid = process;
+    void watch(int targetPid) {
+        pid = targetPid;
         // Words are loaded in network order, whatever the machine's is.
-        step(0, LOAD_WORD, 0, 0, AT_WHAT);
-        step(1, JUMP_IF_EQUAL, 4, 0, network(EVENT_NONE));
-        step(2, JUMP_IF_EQUAL, 1, 0, network(EVENT_EXIT));
-        step(3, JUMP_IF_EQUAL, 0, 3, network(EVENT_COREDUMP));
-        step(4, LOAD_WORD, 0, 0, AT_TGID);
-        step(5, JUMP_IF_EQUAL, 0, 1, network(process));
-        step(6, RETURN, 0, 0, -1);
-        step(7, RETURN, 0, 0, 0);
+        setInstruction(0, LOAD_WORD, 0, 0, EVENT_TYPE_OFFSET);
+        setInstruction(1, JUMP_IF_EQUAL, 4, 0, toNetworkOrder(EVENT_NONE));
+        setInstruction(2, JUMP_IF_EQUAL, 1, 0, toNetworkOrder(EVENT_EXIT));
+        setInstruction(3, JUMP_IF_EQUAL, 0, 3, toNetworkOrder(EVENT_COREDUMP));
+        setInstruction(4, LOAD_WORD, 0, 0, TGID_OFFSET);
+        setInstruction(5, JUMP_IF_EQUAL, 0, 1, toNetworkOrder(targetPid));
+        setInstruction(6, RETURN, 0, 0, -1);
+        setInstruction(7, RETURN, 0, 0, 0);
         program.clear();
-        program.setShort(0, (short) FILTER_STEPS);
-        program.setPointer(8, steps);
+        program.setShort(0, (short) FILTER_LENGTH);
+        program.setPointer(8, instructions);
         LibC.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, 16);
     }
 
-    private void step(int number, short code, int ifTrue, int ifFalse, int operand) {
-        long at = 8L * number;
-        steps.setShort(at, code);
-        steps.setByte(at + 2, (byte) ifTrue);
-        steps.setByte(at + 3, (byte) ifFalse);
-        steps.setInt(at + 4, operand);
+    private void setInstruction(int index, short code, int ifTrue, int ifFalse, int operand) {
+        long offset = 8L * index;
+        instructions.setShort(offset, code);
+        instructions.setByte(offset + 2, (byte) ifTrue);
+        instructions.setByte(offset + 3, (byte) ifFalse);
+        instructions.setInt(offset + 4, operand);
     }
 
-    private static int network(int word) {
+    private static int toNetworkOrder(int word) {
         return ByteOrder.nativeOrder() == ByteOrder.LITTLE_ENDIAN ? Integer.reverseBytes(word) : word;
     }
 
     /** Reads what has come, without waiting. Returns true where a thread of the process has ended since. */
-    boolean heard() {
-        boolean any = false;
-        while (readable(0)) {
+    boolean pollExit() {
+        boolean exited = false;
+        while (awaitReadable(0)) {
             try {
                 int length = (int) LibC.recv(fd, buffer, BUFFER_BYTES, LibC.MSG_DONTWAIT);
-                any |= tellsOfEnd(bytes, length, pid);
+                exited |= isExitEvent(bytes, length, pid);
             } catch (LastErrorException e) {
                 if (e.getErrorCode() == LibC.ENOBUFS) {
                     // So many came that some were dropped: that is news as well.
-                    any = true;
+                    exited = true;
                 } else if (e.getErrorCode() == LibC.EAGAIN || e.getErrorCode() == LibC.EINTR) {
-                    return any;
+                    return exited;
                 } else {
                     throw e;
                 }
             }
         }
-        return any;
+        return exited;
     }
 
     /** True if this datagram says that a thread of the process has ended, or that its memory is being dumped. */
-    static boolean tellsOfEnd(ByteBuffer datagram, int length, int process) {
+    static boolean isExitEvent(ByteBuffer datagram, int length, int targetPid) {
         if (!isEvent(datagram, length)) {
             return false;
         }
-        int what = datagram.getInt(AT_WHAT);
-        return (what == EVENT_EXIT || what == EVENT_COREDUMP) && datagram.getInt(AT_TGID) == process;
+        int eventType = datagram.getInt(EVENT_TYPE_OFFSET);
+        return (eventType == EVENT_EXIT || eventType == EVENT_COREDUMP) && datagram.getInt(TGID_OFFSET) == targetPid;
     }
 
     /** The errno by which the kernel refuses a subscription; 0 where the datagram is something else. */
-    static int refusal(ByteBuffer datagram, int length) {
-        return isEvent(datagram, length) && datagram.getInt(AT_WHAT) == EVENT_NONE ? datagram.getInt(AT_ACK_ERROR) : 0;
+    static int subscriptionError(ByteBuffer datagram, int length) {
+        return isEvent(datagram, length) && datagram.getInt(EVENT_TYPE_OFFSET) == EVENT_NONE
+                ? datagram.getInt(ACK_ERROR_OFFSET)
+                : 0;
     }
 
     private static boolean isEvent(ByteBuffer datagram, int length) {
         return length >= EVENT_BYTES
-                && datagram.getInt(AT_ID) == CN_IDX_PROC
-                && datagram.getInt(AT_ID + 4) == CN_VAL_PROC;
+                && datagram.getInt(ID_OFFSET) == CN_IDX_PROC
+                && datagram.getInt(ID_OFFSET + 4) == CN_VAL_PROC;
     }
 
-    private boolean readable(int millis) {
+    private boolean awaitReadable(int timeoutMillis) {
         pollFd.setShort(6, (short) 0);
         try {
-            return LibC.poll(pollFd, 1, millis) > 0;
+            return LibC.poll(pollFd, 1, timeoutMillis) > 0;
         } catch (LastErrorException e) {
             if (e.getErrorCode() != LibC.EINTR) {
                 throw e;
@@ -228,15 +230,15 @@ final class ExitEvents implements AutoCloseable {
         if (fd < 0) {
             return;
         }
-        int open = fd;
+        int openFd = fd;
         try {
             if (unavailable == null) {
                 // Older kernels count the listeners, and don't notice when one just goes.
-                ask(PROC_CN_MCAST_IGNORE);
+                sendControl(PROC_CN_MCAST_IGNORE);
             }
         } finally {
             fd = -1;
-            LibC.close(open);
+            LibC.close(openFd);
         }
     }
 }

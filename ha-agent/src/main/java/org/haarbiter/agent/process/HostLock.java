@@ -45,7 +45,7 @@ public final class HostLock implements AutoCloseable {
             if (e.getErrorCode() == EADDRINUSE) {
                 return null;
             }
-            throw new IOException("cannot take the lock for " + name + ": " + LibC.text(e), e);
+            throw new IOException("cannot take the lock for " + name + ": " + LibC.describe(e), e);
         }
     }
 

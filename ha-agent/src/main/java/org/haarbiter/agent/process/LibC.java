@@ -54,11 +54,11 @@ final class LibC {
 
     static native int open(String path, int flags) throws LastErrorException;
 
-    static native long pread(int fd, Pointer into, long length, long offset) throws LastErrorException;
+    static native long pread(int fd, Pointer buffer, long length, long offset) throws LastErrorException;
 
-    static native long recv(int fd, Pointer into, long length, int flags) throws LastErrorException;
+    static native long recv(int fd, Pointer buffer, long length, int flags) throws LastErrorException;
 
-    static native long send(int fd, Pointer from, long length, int flags) throws LastErrorException;
+    static native long send(int fd, Pointer buffer, long length, int flags) throws LastErrorException;
 
     static native int poll(Pointer fds, long count, int timeoutMillis) throws LastErrorException;
 
@@ -76,7 +76,7 @@ final class LibC {
     static native long syscall(long number, long first, long second, long third, long fourth) throws LastErrorException;
 
     /** The meaning of the errno, for a message. */
-    static String text(LastErrorException e) {
+    static String describe(LastErrorException e) {
         return switch (e.getErrorCode()) {
             case EPERM -> "not permitted";
             case ENOENT -> "no such file";

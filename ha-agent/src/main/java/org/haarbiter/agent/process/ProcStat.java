@@ -13,65 +13,65 @@ final class ProcStat {
 
     private static final long SIGKILL_PENDING = 1L << 8;
 
-    private static final int STATE = 3;
-    private static final int FLAGS = 9;
-    private static final int THREADS = 20;
-    private static final int START = 22;
-    private static final int PENDING = 31;
+    private static final int STATE_FIELD = 3;
+    private static final int FLAGS_FIELD = 9;
+    private static final int THREADS_FIELD = 20;
+    private static final int START_TIME_FIELD = 22;
+    private static final int PENDING_SIGNALS_FIELD = 31;
 
     private byte state;
     private long flags;
     private long threads;
     private long startTicks;
-    private long pending;
+    private long pendingSignals;
 
     /**
      * Reads the first {@code length} bytes of {@code text}.
      *
      * @return false where that isn't a whole line; the fields are then undefined
      */
-    boolean read(ByteBuffer text, int length) {
-        int at = length - 1;
+    boolean parse(ByteBuffer text, int length) {
+        int offset = length - 1;
         // The name may hold blanks and brackets of its own: only the last one ends it.
-        while (at >= 0 && text.get(at) != ')') {
-            at--;
+        while (offset >= 0 && text.get(offset) != ')') {
+            offset--;
         }
-        if (at < 0) {
+        if (offset < 0) {
             return false;
         }
-        at += 2;
-        int field = STATE;
+        offset += 2;
+        int field = STATE_FIELD;
         long value = 0;
-        boolean any = false;
-        while (at < length) {
-            byte c = text.get(at);
+        boolean hasState = false;
+        while (offset < length) {
+            byte c = text.get(offset);
             if (c == ' ' || c == '\n') {
-                keep(field, value);
-                if (field == PENDING) {
-                    return any;
+                setField(field, value);
+                if (field == PENDING_SIGNALS_FIELD) {
+                    return hasState;
                 }
                 field++;
                 value = 0;
-            } else if (field == STATE) {
+            } else if (field == STATE_FIELD) {
                 state = c;
-                any = true;
+                hasState = true;
             } else if (c >= '0' && c <= '9') {
                 value = value * 10 + (c - '0');
             }
-            at++;
+            offset++;
         }
         return false;
     }
 
-    private void keep(int field, long value) {
-        if (field == FLAGS) {
+    private void setField(int field, long value) {
+        if (field == FLAGS_FIELD) {
             flags = value;
-        } else if (field == THREADS) {
+        } else if (field == THREADS_FIELD) {
             threads = value;
-        } else if (field == START) {
+        } else if (field == START_TIME_FIELD) {
             startTicks = value;
-        } else if (field == PENDING) {
-            pending = value;
+        } else if (field == PENDING_SIGNALS_FIELD) {
+            pendingSignals = value;
         }
     }
 
@@ -85,18 +85,18 @@ final class ProcStat {
     }
 
     /** True if the process is stopped (SIGSTOP), or is being traced. */
-    boolean stopped() {
+    boolean isStopped() {
         return state == 'T' || state == 't';
     }
 
     /** True if only the process's entry is left: its files are closed, and its parent may have started another process. */
-    boolean over() {
+    boolean hasFullyExited() {
         return (state == 'Z' || state == 'X') && threads <= 1;
     }
 
     /** The reason why the process can't run any further instruction; null if it can. */
     @Nullable
-    String end() {
+    String exitReason() {
         if (state == 'Z' || state == 'X') {
             return "/proc shows it as ended (state " + (char) state + ")";
         }
@@ -106,7 +106,7 @@ final class ProcStat {
         if ((flags & PF_SIGNALED) != 0) {
             return "/proc shows it ended by a signal";
         }
-        if ((pending & SIGKILL_PENDING) != 0) {
+        if ((pendingSignals & SIGKILL_PENDING) != 0) {
             return "SIGKILL is pending for it";
         }
         return null;

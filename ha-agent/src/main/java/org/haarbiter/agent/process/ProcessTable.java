@@ -24,7 +24,7 @@ public final class ProcessTable {
      * True if the process executes a program whose file name matches. A wrapper that merely has the name among its arguments does not
      * match. False if there is no such process.
      */
-    public static boolean runs(int pid, Pattern program) {
+    public static boolean isRunning(int pid, Pattern program) {
         try {
             String commandLine = read(pid, "cmdline");
             if (commandLine.isEmpty()) {
@@ -32,17 +32,17 @@ public final class ProcessTable {
                 return false;
             }
             String name = read(pid, "comm").strip();
-            String[] words = SEPARATOR.split(commandLine, -1);
+            String[] args = SEPARATOR.split(commandLine, -1);
             // The kernel names the process of a script after the script, which is its interpreter's first argument.
-            boolean script = words.length > 1 && fileName(words[1]).equals(name);
-            if (!script && program.matcher(name).matches()) {
+            boolean isScript = args.length > 1 && fileName(args[1]).equals(name);
+            if (!isScript && program.matcher(name).matches()) {
                 return true;
             }
-            if (!LOADER.matcher(fileName(words[0])).matches()) {
-                return program.matcher(fileName(words[0])).matches();
+            if (!LOADER.matcher(fileName(args[0])).matches()) {
+                return program.matcher(fileName(args[0])).matches();
             }
-            for (String word : words) {
-                if (program.matcher(fileName(word)).matches()) {
+            for (String arg : args) {
+                if (program.matcher(fileName(arg)).matches()) {
                     return true;
                 }
             }
@@ -53,13 +53,13 @@ public final class ProcessTable {
         }
     }
 
-    /** The pids of all visible processes for which {@link #runs} is true. */
-    static List<Integer> running(Pattern program) throws IOException {
+    /** The pids of all visible processes for which {@link #isRunning} is true. */
+    static List<Integer> findRunning(Pattern program) throws IOException {
         List<Integer> pids = new ArrayList<>();
         try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             for (Path process : processes) {
                 int pid = Integer.parseInt(process.getFileName().toString());
-                if (runs(pid, program)) {
+                if (isRunning(pid, program)) {
                     pids.add(pid);
                 }
             }
@@ -74,7 +74,7 @@ public final class ProcessTable {
      *
      * @throws IOException if there is no such process
      */
-    public static int innerPid(int pid) throws IOException {
+    public static int namespacePid(int pid) throws IOException {
         return read(pid, "status")
                 .lines()
                 .filter(line -> line.startsWith("NSpid:"))
@@ -91,7 +91,7 @@ public final class ProcessTable {
     public static long ageMillis(int pid) throws IOException {
         byte[] text = Files.readAllBytes(file(pid, "stat"));
         ProcStat stat = new ProcStat();
-        if (!stat.read(ByteBuffer.wrap(text), text.length)) {
+        if (!stat.parse(ByteBuffer.wrap(text), text.length)) {
             throw new IOException("cannot parse " + file(pid, "stat"));
         }
         String uptimeSeconds = Files.readString(Path.of("/proc/uptime")).split(" ", 2)[0];

@@ -2,7 +2,7 @@ package org.haarbiter.agent.process;
 
 import com.sun.jna.LastErrorException;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.agent.engine.DeathListener;
+import org.haarbiter.agent.engine.ExitListener;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,35 +17,35 @@ public final class ProcessWatch implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessWatch.class);
 
     /** The probe interval while no event comes: a single-threaded server causes an event only when its process is already over. */
-    private static final int BELT_MILLIS = 500;
+    private static final int FALLBACK_POLL_MILLIS = 500;
 
     /**
      * The probe interval where the kernel sends no events. A probe every 2 ms takes 4 % of a core; every 10 ms should take a fifth of
      * that. The notice is then 5 ms late on average. The pidfd wakes the loop at once, but fires only after the memory was freed.
      */
-    private static final int WITHOUT_EVENTS_MILLIS = 10;
+    private static final int NO_EVENTS_POLL_MILLIS = 10;
 
     /** The number of probes after an event. The kernel may show nothing yet, or only a client's thread has ended. */
-    private static final int LOOKS_AFTER_EVENT = 3;
+    private static final int POLLS_AFTER_EVENT = 3;
 
-    private final int watchMillis;
-    private final DeathListener listener;
+    private final int processPollIntervalMillis;
+    private final ExitListener listener;
     private final Thread thread;
     private volatile @Nullable ServerProcess watched;
     private volatile boolean closed;
-    private @Nullable ServerProcess told;
+    private @Nullable ServerProcess lastNotified;
 
     /**
      * Starts the watching thread, with nothing to watch yet.
      *
-     * @param watchMillis the probe interval, 1 to 1000 ms. It always applies where the kernel doesn't report thread exits, and
+     * @param processPollIntervalMillis the probe interval, 1 to 1000 ms. It always applies where the kernel doesn't report thread exits, and
      *     otherwise for a few probes after such an event
      */
-    public ProcessWatch(int watchMillis, DeathListener listener) {
-        if (watchMillis < 1 || watchMillis > 1000) {
-            throw new IllegalArgumentException("watch-millis: " + watchMillis + " (must be 1 to 1000)");
+    public ProcessWatch(int processPollIntervalMillis, ExitListener listener) {
+        if (processPollIntervalMillis < 1 || processPollIntervalMillis > 1000) {
+            throw new IllegalArgumentException("watch-millis: " + processPollIntervalMillis + " (must be 1 to 1000)");
         }
-        this.watchMillis = watchMillis;
+        this.processPollIntervalMillis = processPollIntervalMillis;
         this.listener = listener;
         this.thread = new Thread(this::run, "process-watch");
         thread.setDaemon(true);
@@ -61,85 +61,86 @@ public final class ProcessWatch implements AutoCloseable {
     /** Probes the process at once, on the calling thread. The caller's connection has ended, so the process may have ended too. */
     public void recheck() {
         ServerProcess process = watched;
-        if (process != null && process.look() != null) {
-            tell(process);
+        if (process != null && process.pollExit() != null) {
+            notifyExit(process);
         }
     }
 
     private void run() {
-        ServerProcess held = null;
-        try (ExitEvents opened = new ExitEvents()) {
-            ExitEvents events = opened.unavailable() == null ? opened : without(opened.unavailable());
-            int looksSoon = 0;
+        ServerProcess current = null;
+        try (ExitEvents subscription = new ExitEvents()) {
+            ExitEvents events =
+                    subscription.unavailable() == null ? subscription : fallBackToPolling(subscription.unavailable());
+            int fastPolls = 0;
             while (!closed) {
                 ServerProcess process = watched;
-                if (process != held) {
+                if (process != current) {
                     // Closed here and nowhere else: this thread may be waiting on its descriptors.
-                    if (held != null) {
-                        held.close();
+                    if (current != null) {
+                        current.close();
                     }
-                    held = process;
+                    current = process;
                     if (process != null && events != null) {
                         events = listen(events, process);
                         // It may have ended before the kernel was asked.
-                        looksSoon = LOOKS_AFTER_EVENT;
+                        fastPolls = POLLS_AFTER_EVENT;
                     }
                 } else if (process == null) {
                     LockSupport.park(this);
                 } else {
-                    String end = events == null || looksSoon > 0
-                            ? process.awaitEnd(events == null ? withoutEventsMillis() : watchMillis, -1)
-                            : process.awaitEnd(BELT_MILLIS, events.fd());
-                    if (end != null) {
-                        tell(process);
+                    String exitReason = events == null || fastPolls > 0
+                            ? process.awaitExit(events == null ? noEventsPollMillis() : processPollIntervalMillis, -1)
+                            : process.awaitExit(FALLBACK_POLL_MILLIS, events.fd());
+                    if (exitReason != null) {
+                        notifyExit(process);
                     }
                     // Read only after a look: so a storm of ending threads costs no more than looking all the time.
                     if (events != null) {
-                        looksSoon = events.heard() ? LOOKS_AFTER_EVENT : Math.max(0, looksSoon - 1);
+                        fastPolls = events.pollExit() ? POLLS_AFTER_EVENT : Math.max(0, fastPolls - 1);
                     }
                 }
             }
         } finally {
-            if (held != null) {
-                held.close();
+            if (current != null) {
+                current.close();
             }
         }
     }
 
     private @Nullable ExitEvents listen(ExitEvents events, ServerProcess process) {
         try {
-            events.of(process.pid());
+            events.watch(process.pid());
             return events;
         } catch (LastErrorException e) {
-            return without("the kernel takes no filter for its process events: " + LibC.text(e));
+            return fallBackToPolling("the kernel takes no filter for its process events: " + LibC.describe(e));
         }
     }
 
-    private @Nullable ExitEvents without(String reason) {
+    private @Nullable ExitEvents fallBackToPolling(String reason) {
         LOG.info(
                 "the kernel's process events aren't available: {}. The server's process is looked at every {} ms instead,"
                         + " which takes some processor time and notices its end up to so much later",
                 reason,
-                withoutEventsMillis());
+                noEventsPollMillis());
         return null;
     }
 
-    private int withoutEventsMillis() {
-        return Math.max(watchMillis, WITHOUT_EVENTS_MILLIS);
+    private int noEventsPollMillis() {
+        return Math.max(processPollIntervalMillis, NO_EVENTS_POLL_MILLIS);
     }
 
-    private void tell(ServerProcess process) {
-        String evidence = process.end();
+    private void notifyExit(ServerProcess process) {
+        String exitReason = process.exitReason();
         synchronized (this) {
-            if (evidence == null || told == process) {
+            if (exitReason == null || lastNotified == process) {
                 return;
             }
-            told = process;
+            lastNotified = process;
             if (watched == process) {
                 watched = null;
             }
         }
-        listener.died(process.instance(), "server process " + process.pid() + " ends: " + evidence);
+        listener.onExit(process.instance(), "server process " + process.pid() + " ends: " + exitReason);
     }
 
     /** Ends the thread. */

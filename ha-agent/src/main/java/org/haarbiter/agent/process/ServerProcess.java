@@ -14,26 +14,26 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import org.haarbiter.process.Niceness;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.Niceness;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * One process, held so that it can't be mistaken for another that gets its pid later. Threads: any, but
- * {@link #awaitEnd} is for one thread only.
+ * {@link #awaitExit} is for one thread only.
  */
 public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private static final int INIT_PID = 1;
     private static final int STAT_BYTES = 1024;
-    private static final int USER_TIME = 14;
-    private static final int SYSTEM_TIME = 15;
+    private static final int USER_TIME_FIELD = 14;
+    private static final int SYSTEM_TIME_FIELD = 15;
     /** The length of the tick in which the kernel reports processor time to programs. It is the same on every machine. */
     static final int TICK_MILLIS = 10;
 
-    private static final String BOOT = bootId();
+    private static final String BOOT_ID = bootId();
     private static final String LISTENING = "0A";
     private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
@@ -46,13 +46,13 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private final Memory statMemory = new Memory(STAT_BYTES);
     private final ByteBuffer statText = statMemory.getByteBuffer(0, STAT_BYTES);
     private final ProcStat stat = new ProcStat();
-    private volatile @Nullable String end;
+    private volatile @Nullable String exitReason;
     private volatile boolean indirect;
     private volatile SqlProcessLocator.@Nullable Listener inheritedListener;
     private boolean closed;
 
-    /** The number of callers of {@link #stepForward} that aren't done: a fence may run at the same time as another command. */
-    private int forward;
+    /** The number of callers of {@link #boostPriority} that aren't done: a fence may run at the same time as another command. */
+    private int boostCount;
 
     private int nicenessBefore;
 
@@ -64,9 +64,9 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         pollFds.setInt(0, pidfd);
         pollFds.setShort(4, (short) LibC.POLLIN);
         pollFds.setShort(12, (short) LibC.POLLIN);
-        String already = look();
-        if (already != null && stat.startTicks() == 0) {
-            throw new IOException("process " + pid + ": " + already);
+        String reason = pollExit();
+        if (reason != null && stat.startTicks() == 0) {
+            throw new IOException("process " + pid + ": " + reason);
         }
         this.instance = instance(pid, stat);
         this.killProblem = probeKill();
@@ -92,7 +92,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     private static String instance(int pid, ProcStat stat) {
-        return BOOT + "/" + pid + "/" + stat.startTicks();
+        return BOOT_ID + "/" + pid + "/" + stat.startTicks();
     }
 
     /** The path of the task's own stat file. The process's file isn't used, since it adds up the times of all threads at each reading. */
@@ -121,12 +121,12 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             closeFd(pidfd);
             throw e instanceof IOException io
                     ? io
-                    : new IOException("process " + pid + ": " + LibC.text((LastErrorException) e), e);
+                    : new IOException("process " + pid + ": " + LibC.describe((LastErrorException) e), e);
         }
     }
 
     /** The number of the user that the agent runs as. */
-    public static int ownUser() {
+    public static int effectiveUid() {
         return LibC.geteuid();
     }
 
@@ -135,20 +135,20 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
      *
      * @param listener the server's own descriptor of that socket; null if it has none, as behind a proxy
      */
-    public void reachedIndirectly(SqlProcessLocator.@Nullable Listener listener) {
+    public void markIndirect(SqlProcessLocator.@Nullable Listener listener) {
         inheritedListener = listener;
         indirect = true;
     }
 
-    /** True after {@link #reachedIndirectly}. The listening sockets may then outlive this process. */
-    public boolean indirect() {
+    /** True after {@link #markIndirect}. The listening sockets may then outlive this process. */
+    public boolean isIndirect() {
         return indirect;
     }
 
     /** True if the server has closed an inherited listening socket. A connection would wait there, and start the next server. */
-    public boolean closedInheritedListener() {
+    public boolean hasClosedInheritedListener() {
         SqlProcessLocator.Listener listener = inheritedListener;
-        return listener != null && !listener.open();
+        return listener != null && !listener.isOpen();
     }
 
     /** The inodes of the process's open sockets. */
@@ -185,9 +185,9 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
      */
     public boolean listensAt(int port, String program) throws IOException {
         Path process = Path.of("/proc/" + pid);
-        Set<Integer> own = null;
+        Set<Integer> inodes = null;
         try {
-            own = sockets();
+            inodes = sockets();
         } catch (AccessDeniedException e) {
             if (!Files.readString(process.resolve("cmdline"), StandardCharsets.ISO_8859_1)
                     .contains(program)) {
@@ -195,18 +195,20 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             }
         }
         String user = Files.getAttribute(process, "unix:uid").toString();
-        String local = String.format(":%04X", port);
+        String portSuffix = String.format(":%04X", port);
         for (String table : List.of("tcp", "tcp6")) {
             Path file = Path.of("/proc/" + pid + "/net/" + table);
             if (!Files.exists(file)) {
                 continue;
             }
             for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) {
-                String[] words = line.strip().split("\\s+", -1);
-                if (words.length > 9
-                        && words[1].endsWith(local)
-                        && words[3].equals(LISTENING)
-                        && (own == null ? words[7].equals(user) : own.contains(Integer.parseUnsignedInt(words[9])))) {
+                String[] fields = line.strip().split("\\s+", -1);
+                if (fields.length > 9
+                        && fields[1].endsWith(portSuffix)
+                        && fields[3].equals(LISTENING)
+                        && (inodes == null
+                                ? fields[7].equals(user)
+                                : inodes.contains(Integer.parseUnsignedInt(fields[9])))) {
                     return true;
                 }
             }
@@ -225,61 +227,64 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     @Override
-    public @Nullable String end() {
-        return end;
+    public @Nullable String exitReason() {
+        return exitReason;
     }
 
     @Override
-    public synchronized @Nullable String look() {
-        if (end != null || closed) {
-            return end;
+    public synchronized @Nullable String pollExit() {
+        if (exitReason != null || closed) {
+            return exitReason;
         }
-        String found;
+        String reason;
         try {
             long length = LibC.pread(statFd, statMemory, STAT_BYTES, 0);
-            found = length <= 0
+            reason = length <= 0
                     ? "/proc has no entry of it any more"
-                    : stat.read(statText, (int) length) ? stat.end() : null;
+                    : stat.parse(statText, (int) length) ? stat.exitReason() : null;
         } catch (LastErrorException e) {
             if (e.getErrorCode() == LibC.EINTR) {
                 return null;
             }
-            found = "/proc has no entry of it any more (" + LibC.text(e) + ")";
+            reason = "/proc has no entry of it any more (" + LibC.describe(e) + ")";
         }
-        if (found != null) {
-            end = found;
+        if (reason != null) {
+            exitReason = reason;
         }
-        return found;
+        return reason;
     }
 
     /**
      * True if the process's files are closed by now, so that any listener at its port is another process. Also true if that can't be
      * told. Works after {@link #close} too: a watcher lets go of a process as soon as it ends.
      */
-    public boolean over() {
+    public boolean hasFullyExited() {
         byte[] text;
         try {
             text = Files.readAllBytes(Path.of(statFile(pid)));
         } catch (IOException e) {
             return true;
         }
-        ProcStat now = new ProcStat();
-        return !now.read(ByteBuffer.wrap(text), text.length) || now.over() || !instance.equals(instance(pid, now));
+        ProcStat current = new ProcStat();
+        return !current.parse(ByteBuffer.wrap(text), text.length)
+                || current.hasFullyExited()
+                || !instance.equals(instance(pid, current));
     }
 
     @Override
-    public synchronized boolean stopped() {
-        return look() == null && stat.stopped();
+    public synchronized boolean isStopped() {
+        return pollExit() == null && stat.isStopped();
     }
 
     @Override
-    public long processorMillis() {
+    public long cpuMillis() {
         try {
             String line = Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
             // The name may hold blanks and brackets of its own: only the last one ends it. The state is the third
             // field.
             String[] fields = line.substring(line.lastIndexOf(')') + 2).split(" ", -1);
-            return (Long.parseLong(fields[USER_TIME - 3]) + Long.parseLong(fields[SYSTEM_TIME - 3])) * TICK_MILLIS;
+            return (Long.parseLong(fields[USER_TIME_FIELD - 3]) + Long.parseLong(fields[SYSTEM_TIME_FIELD - 3]))
+                    * TICK_MILLIS;
         } catch (IOException e) {
             return -1;
         }
@@ -288,24 +293,24 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /**
      * Waits for the process to end, then probes it. Returns the evidence; null if it hasn't ended. One thread only.
      *
-     * @param millis the longest wait before the probe
+     * @param timeoutMillis the longest wait before the probe
      * @param wakeFd a file descriptor that ends the wait as soon as it is readable; -1 for none
      */
     @Nullable
-    String awaitEnd(int millis, int wakeFd) {
+    String awaitExit(int timeoutMillis, int wakeFd) {
         try {
             // The kernel passes over a negative descriptor.
             pollFds.setInt(8, wakeFd);
-            if (LibC.poll(pollFds, 2, millis) > 0 && pollFds.getShort(6) != 0) {
-                end = "its pidfd reports the end";
-                return end;
+            if (LibC.poll(pollFds, 2, timeoutMillis) > 0 && pollFds.getShort(6) != 0) {
+                exitReason = "its pidfd reports the end";
+                return exitReason;
             }
         } catch (LastErrorException e) {
             if (e.getErrorCode() != LibC.EINTR) {
                 throw e;
             }
         }
-        return look();
+        return pollExit();
     }
 
     /**
@@ -330,7 +335,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             LibC.syscall(LibC.SYS_PIDFD_SEND_SIGNAL, pidfd, number, 0, 0);
         } catch (LastErrorException e) {
             if (e.getErrorCode() != LibC.ESRCH) {
-                throw new IOException("cannot send a signal to the server (pid " + pid + "): " + LibC.text(e), e);
+                throw new IOException("cannot send a signal to the server (pid " + pid + "): " + LibC.describe(e), e);
             }
         }
     }
@@ -339,9 +344,9 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
      * Lowers the priority of an ending process below all others on this host. Its last thread keeps a processor busy freeing memory,
      * for about 90 ms per resident gigabyte. Other servers on the same host need that processor now.
      */
-    public void stepBack() {
+    public void lowerPriority() {
         try {
-            Niceness.set(pid, Niceness.NICEST);
+            Niceness.setProcess(pid, Niceness.MAX_NICE);
         } catch (IOException e) {
             LOG.debug("the server's ending process {} keeps its priority: {}", pid, e.getMessage());
         }
@@ -353,29 +358,29 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
      *
      * @return an action that restores the former priority, once all callers of this method are done
      */
-    public synchronized Runnable stepForward() {
+    public synchronized Runnable boostPriority() {
         try {
-            if (forward == 0) {
-                nicenessBefore = Niceness.of(pid);
+            if (boostCount == 0) {
+                nicenessBefore = Niceness.ofThread(pid);
                 Niceness.setThread(pid, Math.min(nicenessBefore, Niceness.aheadOfCaller()));
             }
-            forward++;
-            return this::restore;
+            boostCount++;
+            return this::restorePriority;
         } catch (IOException e) {
             LOG.debug("the server's process {} keeps its priority: {}", pid, e.getMessage());
             return () -> {};
         }
     }
 
-    private synchronized void restore() {
-        forward--;
+    private synchronized void restorePriority() {
+        boostCount--;
         try {
-            if (forward == 0 && look() == null) {
-                int lent = Niceness.of(pid);
+            if (boostCount == 0 && pollExit() == null) {
+                int boostedNiceness = Niceness.ofThread(pid);
                 Niceness.setThread(pid, nicenessBefore);
                 // One that it has made meanwhile, for a snapshot, would go before everybody for minutes.
                 for (int child : children()) {
-                    if (Niceness.of(child) == lent) {
+                    if (Niceness.ofThread(child) == boostedNiceness) {
                         Niceness.setThread(child, nicenessBefore);
                     }
                 }
@@ -388,13 +393,13 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     /** The child processes of the process's first thread; empty if the kernel doesn't list them (CONFIG_PROC_CHILDREN). */
     private int[] children() throws IOException {
         Path file = Path.of("/proc/" + pid + "/task/" + pid + "/children");
-        String all = Files.exists(file) ? Files.readString(file).strip() : "";
-        return all.isEmpty()
+        String pids = Files.exists(file) ? Files.readString(file).strip() : "";
+        return pids.isEmpty()
                 ? new int[0]
-                : Arrays.stream(all.split(" ", -1)).mapToInt(Integer::parseInt).toArray();
+                : Arrays.stream(pids.split(" ", -1)).mapToInt(Integer::parseInt).toArray();
     }
 
-    /** Lets go of the process. {@link #end} keeps what was last seen. */
+    /** Lets go of the process. {@link #exitReason} keeps what was last seen. */
     @Override
     public synchronized void close() {
         if (!closed) {

@@ -16,7 +16,7 @@ public final class SighupHandler {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
             Class<?> handler = Class.forName("sun.misc.SignalHandler");
-            Object calling = Proxy.newProxyInstance(
+            Object proxy = Proxy.newProxyInstance(
                     SighupHandler.class.getClassLoader(), new Class<?>[] {handler}, (self, method, arguments) -> {
                         if (method.getDeclaringClass() != handler) {
                             return method.invoke(action, arguments);
@@ -26,10 +26,10 @@ public final class SighupHandler {
                     });
             Method handle = signal.getMethod("handle", signal, handler);
             Object sighup = signal.getConstructor(String.class).newInstance("HUP");
-            if (handler.getField("SIG_IGN").get(null).equals(handle.invoke(null, sighup, calling))) {
+            if (handler.getField("SIG_IGN").get(null).equals(handle.invoke(null, sighup, proxy))) {
                 // The JVM does not install a handler for a signal that the process inherited as ignored.
                 LibC.signal(LibC.SIGHUP, 0);
-                handle.invoke(null, sighup, calling);
+                handle.invoke(null, sighup, proxy);
             }
         } catch (ReflectiveOperationException e) {
             LoggerFactory.getLogger(SighupHandler.class)

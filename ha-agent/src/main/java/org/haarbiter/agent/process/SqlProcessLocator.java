@@ -36,9 +36,9 @@ public final class SqlProcessLocator {
      */
     public record Listener(int pid, Path descriptor, int inode) {
         /** False once the process has closed the socket, as it does at the beginning of a shutdown. */
-        boolean open() {
+        boolean isOpen() {
             try {
-                return Files.readSymbolicLink(descriptor).toString().equals(link(inode));
+                return Files.readSymbolicLink(descriptor).toString().equals(socketLink(inode));
             } catch (IOException e) {
                 return false;
             }
@@ -53,7 +53,7 @@ public final class SqlProcessLocator {
 
     /** True if the process executes a server program. */
     public static boolean isServer(int pid) {
-        return ProcessTable.runs(pid, PROGRAM);
+        return ProcessTable.isRunning(pid, PROGRAM);
     }
 
     /**
@@ -62,11 +62,11 @@ public final class SqlProcessLocator {
      *
      * @throws IOException if none was found, and the agent may not inspect some server process
      */
-    public int byDataDirectory() throws IOException {
+    public int findByDataDirectory() throws IOException {
         AccessDeniedException denied = null;
-        for (int pid : ProcessTable.running(PROGRAM)) {
+        for (int pid : ProcessTable.findRunning(PROGRAM)) {
             try {
-                if (worksInDataDirectory(pid)) {
+                if (runsInDataDirectory(pid)) {
                     return pid;
                 }
             } catch (AccessDeniedException e) {
@@ -81,9 +81,9 @@ public final class SqlProcessLocator {
     }
 
     /** The server process that has the listening socket open, whichever process created it; null if none is visible. */
-    public @Nullable Listener bySocket() throws IOException {
-        for (int pid : ProcessTable.running(PROGRAM)) {
-            Listener listener = listener(pid);
+    public @Nullable Listener findBySocket() throws IOException {
+        for (int pid : ProcessTable.findRunning(PROGRAM)) {
+            Listener listener = findListener(pid);
             if (listener != null) {
                 return listener;
             }
@@ -91,9 +91,9 @@ public final class SqlProcessLocator {
         return null;
     }
 
-    private @Nullable Listener listener(int pid) throws IOException {
+    private @Nullable Listener findListener(int pid) throws IOException {
         try {
-            List<Integer> inodes = listeners(ProcessTable.file(pid, "net/unix"), ProcessTable.file(pid, "root"));
+            List<Integer> inodes = listenerInodes(ProcessTable.file(pid, "net/unix"), ProcessTable.file(pid, "root"));
             if (inodes.isEmpty()) {
                 return null;
             }
@@ -117,21 +117,21 @@ public final class SqlProcessLocator {
      *
      * @param pidFile the server's {@code @@pid_file}
      */
-    public int byPidFile(String pidFile) throws IOException {
-        List<Integer> named = new ArrayList<>();
-        for (int pid : ProcessTable.running(PROGRAM)) {
+    public int findByPidFile(String pidFile) throws IOException {
+        List<Integer> matchingPids = new ArrayList<>();
+        for (int pid : ProcessTable.findRunning(PROGRAM)) {
             boolean matches;
             try {
                 Path file = ProcessTable.file(pid, (pidFile.startsWith("/") ? "root" : "cwd/") + pidFile);
-                matches = worksInDataDirectory(pid) && contains(file, ProcessTable.innerPid(pid));
+                matches = runsInDataDirectory(pid) && containsPid(file, ProcessTable.namespacePid(pid));
             } catch (AccessDeniedException e) {
-                matches = contains(dataDirectory.resolve(pidFile), pid);
+                matches = containsPid(dataDirectory.resolve(pidFile), pid);
             }
             if (matches) {
-                named.add(pid);
+                matchingPids.add(pid);
             }
         }
-        return named.size() == 1 ? named.get(0) : -1;
+        return matchingPids.size() == 1 ? matchingPids.get(0) : -1;
     }
 
     /**
@@ -139,12 +139,12 @@ public final class SqlProcessLocator {
      * or a rebuild has stopped. False if that cannot be determined.
      */
     public boolean listensWithoutServer() throws IOException {
-        if (listeners(Path.of("/proc/self/net/unix"), Path.of("/")).isEmpty()) {
+        if (listenerInodes(Path.of("/proc/self/net/unix"), Path.of("/")).isEmpty()) {
             return false;
         }
-        for (int pid : ProcessTable.running(PROGRAM)) {
+        for (int pid : ProcessTable.findRunning(PROGRAM)) {
             try {
-                if (worksInDataDirectory(pid) || listener(pid) != null) {
+                if (runsInDataDirectory(pid) || findListener(pid) != null) {
                     return false;
                 }
             } catch (AccessDeniedException e) {
@@ -154,12 +154,12 @@ public final class SqlProcessLocator {
         return true;
     }
 
-    private boolean worksInDataDirectory(int pid) throws IOException {
-        return sameFile(ProcessTable.file(pid, "cwd"), dataDirectory);
+    private boolean runsInDataDirectory(int pid) throws IOException {
+        return isSameFile(ProcessTable.file(pid, "cwd"), dataDirectory);
     }
 
     /** The inodes of the listening sockets that are bound to the server's path, given a socket table and the root of its paths. */
-    private List<Integer> listeners(Path table, Path root) throws IOException {
+    private List<Integer> listenerInodes(Path table, Path root) throws IOException {
         List<Integer> inodes = new ArrayList<>();
         for (String line : Files.readAllLines(table, StandardCharsets.ISO_8859_1)) {
             if (!line.contains(LISTENING) || !line.endsWith("/" + socket.getFileName())) {
@@ -174,18 +174,18 @@ public final class SqlProcessLocator {
     }
 
     private boolean isSocket(Path path) throws IOException {
-        return Files.exists(path) && sameFile(path, socket);
+        return Files.exists(path) && isSameFile(path, socket);
     }
 
-    private static boolean sameFile(Path one, Path other) throws IOException {
+    private static boolean isSameFile(Path a, Path b) throws IOException {
         try {
-            return Files.isSameFile(one, other);
+            return Files.isSameFile(a, b);
         } catch (NoSuchFileException e) {
             return false;
         }
     }
 
-    private static boolean contains(Path pidFile, int pid) throws IOException {
+    private static boolean containsPid(Path pidFile, int pid) throws IOException {
         return Files.isRegularFile(pidFile)
                 && Files.isReadable(pidFile)
                 && Files.readString(pidFile, StandardCharsets.ISO_8859_1)
@@ -193,7 +193,7 @@ public final class SqlProcessLocator {
                         .equals(Integer.toString(pid));
     }
 
-    private static String link(int inode) {
+    private static String socketLink(int inode) {
         return "socket:[" + Integer.toUnsignedString(inode) + "]";
     }
 }

@@ -54,14 +54,14 @@ public final class UnixSocket implements AutoCloseable {
             if (fd >= 0) {
                 LibC.close(fd);
             }
-            IOException said = switch (e.getErrorCode()) {
+            IOException error = switch (e.getErrorCode()) {
                 case LibC.ENOENT -> new NoSuchFileException(path.toString());
                 case LibC.ECONNREFUSED -> new ConnectException("nobody listens at " + path);
                 case LibC.EAGAIN -> new IOException("the queue of connections that wait at " + path + " is full");
-                default -> new IOException("can't connect to " + path + ": " + LibC.text(e));
+                default -> new IOException("can't connect to " + path + ": " + LibC.describe(e));
             };
-            said.initCause(e);
-            throw said;
+            error.initCause(e);
+            throw error;
         }
     }
 
@@ -73,7 +73,7 @@ public final class UnixSocket implements AutoCloseable {
             LibC.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, length);
             return credentials.getInt(0);
         } catch (LastErrorException e) {
-            throw new IOException("can't ask who serves the socket: " + LibC.text(e), e);
+            throw new IOException("can't ask who serves the socket: " + LibC.describe(e), e);
         }
     }
 
@@ -83,7 +83,7 @@ public final class UnixSocket implements AutoCloseable {
      * @return number of bytes, at least 1; 0 when the deadline (by {@link System#nanoTime}) passed before any came
      * @throws EOFException at the end of the stream
      */
-    public int read(byte[] into, int offset, int length, long deadlineNanos) throws IOException {
+    public int read(byte[] destination, int offset, int length, long deadlineNanos) throws IOException {
         try {
             if (!await(LibC.POLLIN, deadlineNanos)) {
                 return 0;
@@ -92,13 +92,13 @@ public final class UnixSocket implements AutoCloseable {
             if (count <= 0) {
                 throw new EOFException("the server ended the connection");
             }
-            buffer.read(0, into, offset, count);
+            buffer.read(0, destination, offset, count);
             return count;
         } catch (LastErrorException e) {
             if (e.getErrorCode() == LibC.EAGAIN || e.getErrorCode() == LibC.EINTR) {
                 return 0;
             }
-            throw new IOException("the connection to the server broke: " + LibC.text(e), e);
+            throw new IOException("the connection to the server broke: " + LibC.describe(e), e);
         }
     }
 
@@ -107,7 +107,7 @@ public final class UnixSocket implements AutoCloseable {
      *
      * @throws IOException also when the deadline passes before all is written: the stream is then of no use any more
      */
-    public void write(byte[] from, int length, long deadlineNanos) throws IOException {
+    public void write(byte[] source, int length, long deadlineNanos) throws IOException {
         int sent = 0;
         try {
             while (sent < length) {
@@ -115,11 +115,11 @@ public final class UnixSocket implements AutoCloseable {
                     throw new IOException("the server doesn't read what is sent to it");
                 }
                 int count = Math.min(length - sent, BUFFER_BYTES);
-                buffer.write(0, from, sent, count);
+                buffer.write(0, source, sent, count);
                 sent += (int) LibC.send(fd, buffer, count, LibC.MSG_NOSIGNAL | LibC.MSG_DONTWAIT);
             }
         } catch (LastErrorException e) {
-            throw new IOException("the connection to the server broke: " + LibC.text(e), e);
+            throw new IOException("the connection to the server broke: " + LibC.describe(e), e);
         }
     }
 
@@ -127,8 +127,8 @@ public final class UnixSocket implements AutoCloseable {
         pollFd.setShort(4, (short) events);
         while (true) {
             pollFd.setShort(6, (short) 0);
-            long left = deadlineNanos - System.nanoTime();
-            int millis = left <= 0 ? 0 : (int) Math.min(60_000, (left + 999_999) / 1_000_000);
+            long remainingNanos = deadlineNanos - System.nanoTime();
+            int millis = remainingNanos <= 0 ? 0 : (int) Math.min(60_000, (remainingNanos + 999_999) / 1_000_000);
             try {
                 if (LibC.poll(pollFd, 1, millis) > 0) {
                     return true;

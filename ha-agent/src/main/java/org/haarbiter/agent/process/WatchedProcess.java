@@ -12,15 +12,15 @@ public interface WatchedProcess {
 
     /** The evidence of the process's end as last seen, without a new check; null while none was seen. */
     @Nullable
-    String end();
+    String exitReason();
 
     /** Checks now. Returns the evidence of the process's end; null while it can run. */
     @Nullable
-    String look();
+    String pollExit();
 
     /** True if a signal has stopped the process: it does nothing until another lets it go on. */
-    boolean stopped();
+    boolean isStopped();
 
     /** The processor time that all threads of the process have had, in ms; -1 if it can't be read. */
-    long processorMillis();
+    long cpuMillis();
 }

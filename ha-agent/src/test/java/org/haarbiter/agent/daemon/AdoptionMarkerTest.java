@@ -22,7 +22,7 @@ class AdoptionMarkerTest {
     }
 
     @Test
-    void aFailedWriteIsReportedUntilARetrySucceeds() throws IOException {
+    void reportsFailedWriteUntilRetrySucceeds() throws IOException {
         Files.delete(data);
         AdoptionMarker marker = newAgent("db1");
         marker.update("boot/7/1", true, found::add);
@@ -45,7 +45,7 @@ class AdoptionMarkerTest {
     }
 
     @Test
-    void theNextAgentFindsTheMarkerOnlyForTheSameMemberAndProcess() {
+    void markerMatchesOnlySameMemberAndProcess() {
         AdoptionMarker first = newAgent("db1");
         first.update("boot/7/1", false, found::add);
         assertThat(AdoptionMarker.exists("shop", "db1", data)).isFalse();

@@ -10,8 +10,8 @@ import java.nio.file.attribute.PosixFilePermissions;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.SettingsException;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,7 +56,7 @@ class AgentSettingsTest {
     }
 
     @Test
-    void aRedisServerNeedsNoMoreThanAnAccount() throws IOException {
+    void redisRequiresOnlyCredentials() throws IOException {
         RedisSettings settings = redis("engine: redis\nserver: {credentials-file: agent.yaml}\n");
         assertThat(settings.address()).hasToString("10.0.1.21:6379");
         assertThat(settings.agent().user()).isEqualTo("ha_agent");
@@ -68,7 +68,7 @@ class AgentSettingsTest {
     }
 
     @Test
-    void everythingOfARedisServerCanBeGiven() throws IOException {
+    void readsAllRedisSettings() throws IOException {
         RedisSettings settings = redis("""
                 engine: redis
                 server:
@@ -82,12 +82,12 @@ class AgentSettingsTest {
         assertThat(settings.socket()).hasToString("/run/redis/redis-server.sock");
         assertThat(settings.dataDirectory()).hasToString("/var/lib/redis");
         assertThat(settings.replication()).isEqualTo(new Credentials("repl", "secret"));
-        assertThat(settings.limits().diskMillis()).isEqualTo(4_000);
+        assertThat(settings.timeouts().diskTimeoutMillis()).isEqualTo(4_000);
         assertThat(settings.tls()).isNotNull();
     }
 
     @Test
-    void loadBalancersAreAnsweredWhereItIsSaid() throws IOException {
+    void readsHealthAddress() throws IOException {
         String server = "engine: redis\nserver: {credentials-file: agent.yaml}\n";
         assertThat(read(server).health()).isNull();
         assertThat(read("health: \"10.0.1.21:9201\"\n" + server).health()).hasToString("10.0.1.21:9201");
@@ -99,7 +99,7 @@ class AgentSettingsTest {
     /** A line that is commented out is a setting, too. */
     @ParameterizedTest
     @ValueSource(strings = {"ha-agent.yaml", "ha-agent-redis.yaml", "ha-agent-elasticsearch.yaml"})
-    void theSamplesNameTheHealthPort(String sample) throws IOException {
+    void samplesIncludeHealthAddress(String sample) throws IOException {
         String line = Files.readString(Path.of("../conf", sample))
                 .lines()
                 .filter(l -> l.startsWith("#health:"))
@@ -110,7 +110,7 @@ class AgentSettingsTest {
     }
 
     @Test
-    void mistakesAreReportedTogether() {
+    void reportsAllErrorsAtOnce() {
         assertThatThrownBy(() -> read("engine: redis\nserver: {credentials-file: none.yaml, copy-port: 7404}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("credentials-file")
@@ -118,7 +118,7 @@ class AgentSettingsTest {
     }
 
     @Test
-    void theOtherEnginesAreReadAsBefore() throws IOException {
+    void readsSqlEnginesAndRejectsUnknownEngine() throws IOException {
         String server = """
                 server:
                   socket: /run/mysqld/mysqld.sock
@@ -135,7 +135,7 @@ class AgentSettingsTest {
 
     /** The samples know every key; paths and credentials are the reader's own. */
     @Test
-    void theSampleOfRedisIsRead() throws IOException {
+    void readsRedisSample() throws IOException {
         String sample = Files.readString(Path.of("../conf/ha-agent-redis.yaml"))
                 .replace(
                         "/etc/ha-arbiter/agent-credentials.yaml",
@@ -149,13 +149,13 @@ class AgentSettingsTest {
     }
 
     @Test
-    void theSampleOfElasticsearchIsReadAndItsNamesAreChecked() throws IOException {
+    void readsElasticsearchSampleAndValidatesAliases() throws IOException {
         String sample = Files.readString(Path.of("../conf/ha-agent-elasticsearch.yaml"));
         Path file = directory.resolve("sample.yaml");
         Files.writeString(file, sample);
-        AgentSettings read = AgentSettings.read(file);
-        assertThat(read.server()).isInstanceOf(ElasticsearchSettings.class);
-        assertThat(read.timing().fenceBudgetMillis()).isEqualTo(1_200);
+        AgentSettings settings = AgentSettings.read(file);
+        assertThat(settings.server()).isInstanceOf(ElasticsearchSettings.class);
+        assertThat(settings.timing().fenceBudgetMillis()).isEqualTo(1_200);
         Files.writeString(file, sample.replace("{profile: normal}", "{profile: fast}"));
         assertThat(AgentSettings.read(file).timing().fenceBudgetMillis()).isEqualTo(499);
         Files.writeString(file, sample.replace("{profile: normal}", "{profile: normal, fence-budget-millis: 300}"));

@@ -6,20 +6,20 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.link.AgentConnection;
-import org.haarbiter.link.LinkLoop;
-import org.haarbiter.link.LinkServer;
-import org.haarbiter.link.LinkServerListener;
-import org.haarbiter.link.LinkSettings;
-import org.haarbiter.net.FreeEndpoint;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Peer;
-import org.haarbiter.words.PeerAnswer;
-import org.haarbiter.words.PeerList;
-import org.haarbiter.words.PeerRequest;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.transport.AgentConnection;
+import org.haarbiter.common.transport.LinkLoop;
+import org.haarbiter.common.transport.LinkServer;
+import org.haarbiter.common.transport.LinkServerListener;
+import org.haarbiter.common.transport.LinkSettings;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -29,12 +29,12 @@ class PeerLinksTest {
     /** One stolen host once permitted a cut-off primary to write on in the name of all its peers. */
     @Test
     @Timeout(60)
-    void aPeerAnswersForItselfAlone() throws Exception {
-        LinkSettings settings = LinkSettings.amongPeers(Timing.Profile.NORMAL.timing());
-        Queue<PeerAnswer> believed = new ConcurrentLinkedQueue<>();
-        Endpoint thief = FreeEndpoint.at(HOST);
-        try (LinkServer server =
-                        new LinkServer(thief, null, settings, 1, Ticker.SYSTEM, new AnswersForOthers("db2", "db3"));
+    void ignoresResponseOnBehalfOfAnotherPeer() throws Exception {
+        LinkSettings settings = LinkSettings.forPeers(Timing.Profile.NORMAL.timing());
+        Queue<PeerLeaseResponse> accepted = new ConcurrentLinkedQueue<>();
+        HostPort attacker = FreeEndpoint.at(HOST);
+        try (LinkServer server = new LinkServer(
+                        attacker, null, settings, 1, Ticker.SYSTEM, new ImpersonatingPeer("db2", "db3"));
                 LinkLoop loop = new LinkLoop();
                 PeerLinks links = new PeerLinks(
                         "shop",
@@ -43,37 +43,37 @@ class PeerLinksTest {
                         settings,
                         loop,
                         Ticker.SYSTEM,
-                        (request, at) -> answer("db1", request),
-                        believed::add)) {
+                        (request, isAtHost) -> response("db1", request),
+                        accepted::add)) {
             server.start();
-            PeerList list = new PeerList(List.of(new Peer("db2", thief)), true);
-            for (long round = 1; believed.size() < 5; round++) {
-                links.keep(list);
-                links.ask(new PeerRequest("shop", "db1", 7, round, 1, true, 3_000));
+            PeerList list = new PeerList(List.of(new Peer("db2", attacker)), true);
+            for (long round = 1; accepted.size() < 5; round++) {
+                links.update(list);
+                links.broadcast(new PeerLeaseRequest("shop", "db1", 7, round, 1, true, 3_000));
                 TimeUnit.MILLISECONDS.sleep(20);
             }
-            assertThat(believed).extracting(PeerAnswer::member).containsOnly("db2");
+            assertThat(accepted).extracting(PeerLeaseResponse::member).containsOnly("db2");
         }
     }
 
-    private static PeerAnswer answer(String member, PeerRequest request) {
-        return new PeerAnswer(member, request.session(), request.round(), request.epoch(), true, "");
+    private static PeerLeaseResponse response(String member, PeerLeaseRequest request) {
+        return new PeerLeaseResponse(member, request.session(), request.round(), request.epoch(), true, "");
     }
 
     /** By turns. */
-    private record AnswersForOthers(String own, String other) implements LinkServerListener {
+    private record ImpersonatingPeer(String ownName, String otherName) implements LinkServerListener {
         @Override
-        public void connected(AgentConnection agent) {}
+        public void onConnected(AgentConnection agent) {}
 
         @Override
-        public void heartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) {}
+        public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) {}
 
         @Override
-        public void request(AgentConnection from, PeerRequest request) {
-            from.send(answer(request.round() % 2 == 0 ? own : other, request));
+        public void onRequest(AgentConnection from, PeerLeaseRequest request) {
+            from.send(response(request.round() % 2 == 0 ? ownName : otherName, request));
         }
 
         @Override
-        public void disconnected(AgentConnection agent) {}
+        public void onDisconnected(AgentConnection agent) {}
     }
 }

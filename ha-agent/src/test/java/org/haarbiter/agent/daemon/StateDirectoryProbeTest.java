@@ -9,9 +9,9 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Ticker;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,7 +22,7 @@ class StateDirectoryProbeTest {
     Path work;
 
     @Test
-    void aFailingWriteIsReportedUntilTheDirectoryWorksAgain() throws Exception {
+    void reportsFailingWriteUntilDirectoryRecovers() throws Exception {
         Path state = work.resolve("state");
         try (StateDirectoryProbe probe =
                 new StateDirectoryProbe(state, StateDirectoryProbe::writeFile, INTERVAL, Ticker.SYSTEM)) {
@@ -37,7 +37,7 @@ class StateDirectoryProbeTest {
     }
 
     @Test
-    void aHangingWriteIsReportedAfterTheTimeout() {
+    void reportsHangingWriteAfterTimeout() {
         AtomicLong nanos = new AtomicLong();
         Semaphore disk = new Semaphore(0);
         try (StateDirectoryProbe probe =

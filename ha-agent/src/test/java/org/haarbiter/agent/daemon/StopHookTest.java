@@ -3,56 +3,56 @@ package org.haarbiter.agent.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
-import org.haarbiter.agent.engine.Following;
-import org.haarbiter.agent.engine.Promotion;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ServerState;
 import org.junit.jupiter.api.Test;
 
 /** What the stop hook leaves behind. */
 class StopHookTest {
-    private static final Duration LIMIT = Duration.ofSeconds(1);
+    private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
     private final MemoryFleet fleet = new MemoryFleet();
-    private final MemoryServer primary = fleet.add(new Endpoint("a", 3306));
+    private final MemoryServer primary = fleet.add(new HostPort("a", 3306));
     private final MemoryEngine primaryEngine = new MemoryEngine(fleet, primary);
-    private final MemoryServer replica = fleet.add(new Endpoint("b", 3306));
+    private final MemoryServer replica = fleet.add(new HostPort("b", 3306));
     private final MemoryEngine replicaEngine = new MemoryEngine(fleet, replica);
 
-    private void open() throws Exception {
-        primaryEngine.promote(new Promotion(1, "", 0), () -> true, LIMIT);
-        replicaEngine.follow(new Following(primary.address(), true), LIMIT);
+    private void startReplication() throws Exception {
+        primaryEngine.promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
+        replicaEngine.follow(new FollowRequest(primary.address(), true), TIMEOUT);
         assertThat(primary.write("before", 1_000)).isTrue();
     }
 
-    private static boolean hook(MemoryEngine engine) {
-        return StopHook.fence(engine, LIMIT, LIMIT, LIMIT);
+    private static boolean runHook(MemoryEngine engine) {
+        return StopHook.fence(engine, TIMEOUT, TIMEOUT, TIMEOUT);
     }
 
     @Test
-    void aPrimaryIsFencedAndItsReplicaIsNot() throws Exception {
-        open();
+    void fencesPrimaryButNotReplica() throws Exception {
+        startReplication();
 
-        assertThat(hook(replicaEngine)).isTrue();
-        assertThat(replicaEngine.observe(LIMIT).receiving()).isTrue();
+        assertThat(runHook(replicaEngine)).isTrue();
+        assertThat(replicaEngine.observe(TIMEOUT).receiving()).isTrue();
         assertThat(primary.write("meanwhile", 1_000)).isTrue();
 
-        assertThat(hook(primaryEngine)).isTrue();
-        assertThat(primaryEngine.observe(LIMIT).writable()).isFalse();
+        assertThat(runHook(primaryEngine)).isTrue();
+        assertThat(primaryEngine.observe(TIMEOUT).writable()).isFalse();
         assertThat(primary.write("after", 100)).isFalse();
-        assertThat(hook(primaryEngine)).isTrue();
+        assertThat(runHook(primaryEngine)).isTrue();
     }
 
     @Test
-    void aServerThatAnswersNothingIsKilledAndADeadOneIsLeft() throws Exception {
-        open();
+    void killsHungServerAndSkipsDeadServer() throws Exception {
+        startReplication();
         primary.freeze();
 
-        assertThat(hook(primaryEngine)).isTrue();
-        assertThat(primaryEngine.observe(LIMIT).state()).isEqualTo(ServerState.DEAD);
-        assertThat(hook(primaryEngine)).isTrue();
+        assertThat(runHook(primaryEngine)).isTrue();
+        assertThat(primaryEngine.observe(TIMEOUT).state()).isEqualTo(ServerState.DEAD);
+        assertThat(runHook(primaryEngine)).isTrue();
     }
 }

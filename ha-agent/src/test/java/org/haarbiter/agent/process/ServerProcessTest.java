@@ -21,54 +21,54 @@ import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.process.Niceness;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.Niceness;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ServerProcessTest {
-    private static final long LIMIT_NANOS = 10_000_000_000L;
+    private static final long TIMEOUT_NANOS = 10_000_000_000L;
 
     @Test
-    void theWatchTellsOnceOfAKilledProcess() throws Exception {
+    void watchReportsKilledProcessOnce() throws Exception {
         Process child = new ProcessBuilder("sleep", "600").start();
-        BlockingQueue<String> deaths = new ArrayBlockingQueue<>(10);
-        try (ProcessWatch watch = new ProcessWatch(2, (instance, evidence) -> deaths.add(instance + ": " + evidence))) {
+        BlockingQueue<String> exits = new ArrayBlockingQueue<>(10);
+        try (ProcessWatch watch = new ProcessWatch(2, (instance, reason) -> exits.add(instance + ": " + reason))) {
             ServerProcess process = ServerProcess.of((int) child.pid());
             watch.watch(process);
             watch.recheck();
-            assertThat(process.look()).isNull();
+            assertThat(process.pollExit()).isNull();
             assertThat(process.killProblem()).isNull();
-            assertThat(process.look()).isNull();
-            assertThat(deaths).isEmpty();
+            assertThat(process.pollExit()).isNull();
+            assertThat(exits).isEmpty();
             process.kill();
-            String death = deaths.poll(10, TimeUnit.SECONDS);
-            assertThat(death).startsWith(process.instance() + ": server process " + child.pid() + " ends: ");
+            String exit = exits.poll(10, TimeUnit.SECONDS);
+            assertThat(exit).startsWith(process.instance() + ": server process " + child.pid() + " ends: ");
             watch.recheck();
             child.waitFor();
             watch.recheck();
-            assertThat(deaths).isEmpty();
-            assertThat(process.look()).isNotNull();
+            assertThat(exits).isEmpty();
+            assertThat(process.pollExit()).isNotNull();
         } finally {
             child.destroyForcibly();
         }
     }
 
     @Test
-    void aStoppedProcessIsNoDeadOneAndCanBeKilled() throws Exception {
+    void stoppedProcessIsAliveAndKillable() throws Exception {
         Process child = new ProcessBuilder("sh", "-c", "kill -STOP $$").start();
         try (ServerProcess process = ServerProcess.of((int) child.pid())) {
-            long deadline = System.nanoTime() + LIMIT_NANOS;
+            long deadline = System.nanoTime() + TIMEOUT_NANOS;
             while (!Files.readString(Path.of("/proc/" + child.pid() + "/stat")).contains(") T ")) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
                 Thread.onSpinWait();
             }
-            assertThat(process.look()).isNull();
+            assertThat(process.pollExit()).isNull();
             process.kill();
-            while (process.look() == null) {
+            while (process.pollExit() == null) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
                 Thread.onSpinWait();
             }
@@ -79,7 +79,7 @@ class ServerProcessTest {
 
     /** The kernel accepts and discards this signal, so the test would do no harm even if it were sent. */
     @Test
-    void pidOneIsReportedAsNotKillableAndItsKillFails() throws Exception {
+    void pidOneIsNotKillable() throws Exception {
         try (ServerProcess init = ServerProcess.of(1)) {
             assertThat(init.killProblem()).returns(ProblemCode.SERVER_NOT_KILLABLE, Problem::code);
             assertThatThrownBy(init::kill).isInstanceOf(IOException.class).hasMessageContaining("PID 1");
@@ -87,10 +87,10 @@ class ServerProcessTest {
     }
 
     @Test
-    void aProcessStepsBackBehindAllOthers() throws Exception {
+    void lowerPrioritySetsMaxNiceness() throws Exception {
         Process child = new ProcessBuilder("sleep", "600").start();
         try (ServerProcess process = ServerProcess.of((int) child.pid())) {
-            process.stepBack();
+            process.lowerPriority();
             String stat = Files.readString(Path.of("/proc/" + child.pid() + "/stat"));
             // The 19th field of proc(5); the second may hold blanks.
             assertThat(stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[16])
@@ -101,20 +101,22 @@ class ServerProcessTest {
     }
 
     @Test
-    void aProcessStepsForwardUntilAllAreDoneAndItsChildDoesNotStayThere() throws Exception {
+    void lastRestoreEndsPriorityBoostOfProcessAndChild() throws Exception {
         Process parent = new ProcessBuilder("sh", "-c", "read go; sleep 600 & echo $!; wait").start();
         int pid = (int) parent.pid();
         try (ServerProcess process = ServerProcess.of(pid)) {
-            int before = Niceness.of(pid);
-            Runnable first = process.stepForward();
-            Runnable second = process.stepForward();
-            Assumptions.assumeTrue(Niceness.of(pid) < before, "needs CAP_SYS_NICE");
+            int before = Niceness.ofThread(pid);
+            Runnable first = process.boostPriority();
+            Runnable second = process.boostPriority();
+            Assumptions.assumeTrue(Niceness.ofThread(pid) < before, "needs CAP_SYS_NICE");
             parent.outputWriter().append("go\n").flush();
             int child = Integer.parseInt(parent.inputReader().readLine());
             first.run();
-            assertThat(List.of(Niceness.of(pid), Niceness.of(child))).containsOnly(Niceness.aheadOfCaller());
+            assertThat(List.of(Niceness.ofThread(pid), Niceness.ofThread(child)))
+                    .containsOnly(Niceness.aheadOfCaller());
             second.run();
-            assertThat(List.of(Niceness.of(pid), Niceness.of(child))).containsOnly(before);
+            assertThat(List.of(Niceness.ofThread(pid), Niceness.ofThread(child)))
+                    .containsOnly(before);
         } finally {
             parent.descendants().forEach(ProcessHandle::destroyForcibly);
             parent.destroyForcibly();
@@ -122,7 +124,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void aProcessThatIsGoneCantBeTakenHoldOf() throws Exception {
+    void cannotAttachToExitedProcess() throws Exception {
         Process child = new ProcessBuilder("true").start();
         child.waitFor();
         assertThatThrownBy(() -> ServerProcess.of((int) child.pid())).isInstanceOf(IOException.class);
@@ -130,7 +132,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void aServerIsFoundByItsDataDirectoryBeforeItListens(@TempDir Path directory) throws Exception {
+    void findsServerByDataDirectoryBeforeItListens(@TempDir Path directory) throws Exception {
         Path program = directory.resolve("mysqld");
         Files.createSymbolicLink(program, Path.of("/bin/sleep").toRealPath());
         SqlProcessLocator locator = new SqlProcessLocator(directory.resolve("sock"), directory);
@@ -139,19 +141,19 @@ class ServerProcessTest {
                 .directory(directory.toFile())
                 .start();
         assertThat(other.inputReader().readLine()).isEqualTo("started");
-        assertThat(locator.byDataDirectory()).isEqualTo(-1);
+        assertThat(locator.findByDataDirectory()).isEqualTo(-1);
         Process server = new ProcessBuilder(program.toString(), "600")
                 .directory(directory.toFile())
                 .start();
         try {
-            long deadline = System.nanoTime() + LIMIT_NANOS;
-            while (locator.byDataDirectory() != server.pid()) {
+            long deadline = System.nanoTime() + TIMEOUT_NANOS;
+            while (locator.findByDataDirectory() != server.pid()) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
             }
             Path pidFile = Files.writeString(directory.resolve("pid"), other.pid() + "\n");
-            assertThat(locator.byPidFile(pidFile.toString())).isEqualTo(-1);
+            assertThat(locator.findByPidFile(pidFile.toString())).isEqualTo(-1);
             Files.writeString(pidFile, server.pid() + "\n");
-            assertThat(locator.byPidFile(pidFile.toString())).isEqualTo(server.pid());
+            assertThat(locator.findByPidFile(pidFile.toString())).isEqualTo(server.pid());
         } finally {
             other.destroyForcibly();
             server.destroyForcibly();
@@ -159,7 +161,7 @@ class ServerProcessTest {
     }
 
     @Test
-    void aUnixSocketTellsWhoListensAndKeepsItsDeadline(@TempDir Path directory) throws Exception {
+    void unixSocketReportsPeerPidAndHonorsDeadline(@TempDir Path directory) throws Exception {
         Path path = directory.resolve("sock");
         assertThatThrownBy(() -> UnixSocket.connect(path)).isInstanceOf(java.nio.file.NoSuchFileException.class);
         try (ServerSocketChannel listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
@@ -170,14 +172,14 @@ class ServerProcessTest {
                 byte[] bytes = new byte[10];
                 long start = System.nanoTime();
                 assertThat(socket.read(bytes, 0, 10, start + 20_000_000)).isZero();
-                assertThat(System.nanoTime() - start).isBetween(19_000_000L, LIMIT_NANOS);
+                assertThat(System.nanoTime() - start).isBetween(19_000_000L, TIMEOUT_NANOS);
                 try (var accepted = listener.accept()) {
                     accepted.write(java.nio.ByteBuffer.wrap(new byte[] {7}));
-                    assertThat(socket.read(bytes, 0, 10, System.nanoTime() + LIMIT_NANOS))
+                    assertThat(socket.read(bytes, 0, 10, System.nanoTime() + TIMEOUT_NANOS))
                             .isEqualTo(1);
                     assertThat(bytes[0]).isEqualTo((byte) 7);
                 }
-                assertThatThrownBy(() -> socket.read(bytes, 0, 10, System.nanoTime() + LIMIT_NANOS))
+                assertThatThrownBy(() -> socket.read(bytes, 0, 10, System.nanoTime() + TIMEOUT_NANOS))
                         .isInstanceOf(java.io.EOFException.class);
             }
         }
@@ -185,19 +187,19 @@ class ServerProcessTest {
     }
 
     @Test
-    void connectionsOfTheServersPortAndAddressAreResetAndNoOthers() throws Exception {
-        InetAddress mine = InetAddress.getByName("127.66.1.1");
-        InetAddress others = InetAddress.getByName("127.66.1.2");
-        try (ServerSocket server = new ServerSocket(0, 50, mine);
-                ServerSocket other = new ServerSocket(server.getLocalPort(), 50, others);
-                ConnectionReset reset = new ConnectionReset(new Endpoint("127.66.1.1", server.getLocalPort()))) {
+    void resetsOnlyConnectionsToServerAddress() throws Exception {
+        InetAddress serverAddress = InetAddress.getByName("127.66.1.1");
+        InetAddress otherAddress = InetAddress.getByName("127.66.1.2");
+        try (ServerSocket server = new ServerSocket(0, 50, serverAddress);
+                ServerSocket other = new ServerSocket(server.getLocalPort(), 50, otherAddress);
+                ConnectionReset reset = new ConnectionReset(new HostPort("127.66.1.1", server.getLocalPort()))) {
             Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
             List<Socket> clients = new ArrayList<>();
             for (int i = 0; i < 20; i++) {
-                clients.add(new Socket(mine, server.getLocalPort()));
+                clients.add(new Socket(serverAddress, server.getLocalPort()));
                 server.accept();
             }
-            Socket bystander = new Socket(others, server.getLocalPort());
+            Socket bystander = new Socket(otherAddress, server.getLocalPort());
             Socket bystanderAtServer = other.accept();
             assertThat(reset.count()).isEqualTo(20);
             assertThat(reset.reset()).isEqualTo(20);
@@ -210,11 +212,11 @@ class ServerProcessTest {
             assertThat(reset.count()).isZero();
 
             // Without the listeners a new client still gets through; with them it is refused.
-            try (Socket late = new Socket()) {
-                late.connect(new InetSocketAddress(mine, server.getLocalPort()), 10_000);
+            try (Socket lateClient = new Socket()) {
+                lateClient.connect(new InetSocketAddress(serverAddress, server.getLocalPort()), 10_000);
                 assertThat(reset.reset(() -> true)).isEqualTo(2);
             }
-            assertThatThrownBy(() -> new Socket(mine, server.getLocalPort()))
+            assertThatThrownBy(() -> new Socket(serverAddress, server.getLocalPort()))
                     .isInstanceOf(java.net.ConnectException.class);
             bystander.close();
         }
@@ -222,8 +224,8 @@ class ServerProcessTest {
 
     /** A large server keeps its sockets until its memory is freed. Here a second thread keeps them, for as long as the test needs. */
     @Test
-    void clientsOfAServerThatIsEndingAreResetAndRefused() throws Exception {
-        Process child = python("""
+    void clientsOfExitingServerAreResetAndRefused() throws Exception {
+        Process child = startPython("""
                         import ctypes, socket, sys, threading, time
                         server = socket.create_server(('127.66.1.4', 0))
                         threading.Thread(target=time.sleep, args=(600,)).start()
@@ -231,12 +233,12 @@ class ServerProcessTest {
                         client = server.accept()
                         ctypes.CDLL(None).pthread_exit(None)""");
         try {
-            Endpoint address = new Endpoint(
+            HostPort address = new HostPort(
                     "127.66.1.4", Integer.parseInt(child.inputReader().readLine()));
             try (ConnectionReset reset = new ConnectionReset(address);
-                    DeathWatch watch = new DeathWatch(address, 1, reset)) {
+                    ExitHandler watch = new ExitHandler(address, 1, reset)) {
                 Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
-                watch.watch(ServerProcess.of((int) child.pid()));
+                watch.processWatch(ServerProcess.of((int) child.pid()));
                 try (Socket client = new Socket(address.host(), address.port())) {
                     client.setSoTimeout(30_000);
                     assertThatThrownBy(() -> client.getInputStream().read()).hasMessageContaining("reset");
@@ -251,25 +253,25 @@ class ServerProcessTest {
 
     /** A supervisor may start the next process at once: that one has done nothing wrong. */
     @Test
-    void whatListensAfterADeathGoesOnListening() throws Exception {
-        InetAddress mine = InetAddress.getByName("127.66.1.3");
+    void successorListenerSurvivesReset() throws Exception {
+        InetAddress serverAddress = InetAddress.getByName("127.66.1.3");
         int port;
-        try (ServerSocket free = new ServerSocket(0, 50, mine)) {
+        try (ServerSocket free = new ServerSocket(0, 50, serverAddress)) {
             port = free.getLocalPort();
         }
-        Endpoint address = new Endpoint("127.66.1.3", port);
+        HostPort address = new HostPort("127.66.1.3", port);
         try (ConnectionReset reset = new ConnectionReset(address);
-                DeathWatch watch = new DeathWatch(address, 1, reset)) {
+                ExitHandler watch = new ExitHandler(address, 1, reset)) {
             Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
-            Process child = python("import socket,time\ns=socket.create_server(('127.66.1.3'," + port
+            Process child = startPython("import socket,time\ns=socket.create_server(('127.66.1.3'," + port
                     + "))\nprint('up',flush=True)\ntime.sleep(600)");
             assertThat(child.inputReader().readLine()).isEqualTo("up");
-            watch.watch(ServerProcess.of((int) child.pid()));
+            watch.processWatch(ServerProcess.of((int) child.pid()));
             child.destroyForcibly().waitFor();
-            try (ServerSocket successor = new ServerSocket(port, 50, mine)) {
+            try (ServerSocket successor = new ServerSocket(port, 50, serverAddress)) {
                 // The reset comes 15 ms after the death; several of them would have been over.
                 Thread.sleep(300);
-                try (Socket client = new Socket(mine, port)) {
+                try (Socket client = new Socket(serverAddress, port)) {
                     assertThat(successor.accept().getPort()).isEqualTo(client.getLocalPort());
                 }
             }
@@ -277,9 +279,9 @@ class ServerProcessTest {
     }
 
     @Test
-    void aServerOnAllAddressesHasItsConnectionsResetOnAll() throws Exception {
+    void wildcardListenerMatchesAllAddresses() throws Exception {
         try (ServerSocket server = new ServerSocket(0, 50, Inet4Address.getByName("0.0.0.0"));
-                ConnectionReset reset = new ConnectionReset(new Endpoint("127.66.1.1", server.getLocalPort()))) {
+                ConnectionReset reset = new ConnectionReset(new HostPort("127.66.1.1", server.getLocalPort()))) {
             Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
             try (Socket one = new Socket("127.66.1.1", server.getLocalPort());
                     Socket two = new Socket("127.66.1.9", server.getLocalPort())) {
@@ -290,8 +292,8 @@ class ServerProcessTest {
     }
 
     @Test
-    void anUnknownHostMakesResettingUnavailableWithASentence() {
-        try (ConnectionReset reset = new ConnectionReset(new Endpoint("no-such-host.invalid", 3306))) {
+    void unknownHostMakesResetUnavailable() {
+        try (ConnectionReset reset = new ConnectionReset(new HostPort("no-such-host.invalid", 3306))) {
             assertThat(reset.unavailable())
                     .returns(ProblemCode.CONNECTION_RESET_UNAVAILABLE, Problem::code)
                     .asString()
@@ -301,24 +303,26 @@ class ServerProcessTest {
     }
 
     @Test
-    void deathOfALargeProcessIsNoticedBeforeItsMemoryIsFreed() throws Exception {
+    void detectsExitOfLargeProcessBeforeMemoryIsFreed() throws Exception {
         // On a busy machine the watch can get its turn after the pipe's reader: that happens, but not always.
-        int late = 0;
-        while (!noticedBeforeItsMemoryIsFreed()) {
-            late++;
-            assertThat(late).as("deaths in a row that were noticed late").isLessThan(5);
+        int lateDetections = 0;
+        while (!isDetectedBeforeMemoryIsFreed()) {
+            lateDetections++;
+            assertThat(lateDetections)
+                    .as("deaths in a row that were noticed late")
+                    .isLessThan(5);
         }
     }
 
     @Test
-    void theAgeOfAProcessIncludesTheStartupOfItsJvm() throws Exception {
+    void processAgeIncludesJvmStartup() throws Exception {
         long jvmMillis = ManagementFactory.getRuntimeMXBean().getUptime();
         assertThat(ProcessTable.ageMillis((int) ProcessHandle.current().pid()))
                 .isBetween(jvmMillis - 20, jvmMillis + 60_000);
     }
 
     /** Starts the script, or skips the test if Python is not installed. */
-    private static Process python(String script) {
+    private static Process startPython(String script) {
         try {
             return new ProcessBuilder("python3", "-c", script).start();
         } catch (IOException e) {
@@ -326,26 +330,28 @@ class ServerProcessTest {
         }
     }
 
-    private static boolean noticedBeforeItsMemoryIsFreed() throws Exception {
-        String touch = "import mmap,sys,time\nm=mmap.mmap(-1,300*1024*1024)\n"
+    private static boolean isDetectedBeforeMemoryIsFreed() throws Exception {
+        String script = "import mmap,sys,time\nm=mmap.mmap(-1,300*1024*1024)\n"
                 + "for i in range(0,len(m),4096): m[i]=1\nprint('up',flush=True)\ntime.sleep(600)";
-        Process child = python(touch);
-        BlockingQueue<Long> deaths = new ArrayBlockingQueue<>(10);
-        try (BufferedReader up = child.inputReader();
-                ProcessWatch watch = new ProcessWatch(1, (instance, evidence) -> deaths.add(System.nanoTime()))) {
-            assertThat(up.readLine()).isEqualTo("up");
+        Process child = startPython(script);
+        BlockingQueue<Long> exits = new ArrayBlockingQueue<>(10);
+        try (BufferedReader output = child.inputReader();
+                ProcessWatch watch = new ProcessWatch(1, (instance, reason) -> exits.add(System.nanoTime()))) {
+            assertThat(output.readLine()).isEqualTo("up");
             ServerProcess process = ServerProcess.of((int) child.pid());
             watch.watch(process);
-            long killed = System.nanoTime();
+            long killedNanos = System.nanoTime();
             process.kill();
-            Long noticed = deaths.poll(10, TimeUnit.SECONDS);
-            assertThat(noticed).isNotNull();
-            assertThat(up.read()).isEqualTo(-1);
-            long ended = System.nanoTime();
+            Long detectedNanos = exits.poll(10, TimeUnit.SECONDS);
+            assertThat(detectedNanos).isNotNull();
+            assertThat(output.read()).isEqualTo(-1);
+            long pipeClosedNanos = System.nanoTime();
             System.out.printf(
                     "300 MB process: noticed after %d us (%s), its pipe ended after %d us%n",
-                    (noticed - killed) / 1_000, process.end(), (ended - killed) / 1_000);
-            return noticed <= ended;
+                    (detectedNanos - killedNanos) / 1_000,
+                    process.exitReason(),
+                    (pipeClosedNanos - killedNanos) / 1_000);
+            return detectedNanos <= pipeClosedNanos;
         } finally {
             child.destroyForcibly();
         }

@@ -1,20 +1,20 @@
 package org.haarbiter.master.admin;
 
 import java.util.concurrent.CompletableFuture;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.DnsView;
-import org.haarbiter.admin.EndpointGroupView;
-import org.haarbiter.admin.EndpointsView;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.LogView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.admin.PlanView;
-import org.haarbiter.admin.ReportView;
-import org.haarbiter.admin.SiteView;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.admin.WhyView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.PlanView;
+import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.WhyView;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +34,7 @@ public interface AdminBackend {
     CompletableFuture<GroupView> group(String name, boolean local);
 
     /** Each rule's verdict on one group; fails as {@link #group} does. */
-    CompletableFuture<WhyView> why(String name, boolean local);
+    CompletableFuture<WhyView> explain(String name, boolean local);
 
     /** The plan of a switch that would start now; fails as {@link #group} does, and if the group isn't adopted. */
     CompletableFuture<PlanView> plan(PlanQuery query);
@@ -46,9 +46,9 @@ public interface AdminBackend {
      * The DNS names of the groups.
      *
      * @param group the only group to show; null for all. Fails as {@link #group} does
-     * @param readNow whether every authoritative server is asked first
+     * @param verifyNow whether every authoritative server is asked first
      */
-    CompletableFuture<DnsView> dns(@Nullable String group, boolean readNow, boolean local);
+    CompletableFuture<DnsView> dns(@Nullable String group, boolean verifyNow, boolean local);
 
     /** All groups of endpoints. */
     CompletableFuture<EndpointsView> endpoints(boolean local);
@@ -57,17 +57,17 @@ public interface AdminBackend {
     CompletableFuture<EndpointGroupView> endpointGroup(String name, boolean local);
 
     /** The switch log. */
-    CompletableFuture<LogView> log(LogQuery query, boolean local);
+    CompletableFuture<AuditLogView> auditLog(LogQuery query, boolean local);
 
     /**
      * The availability report of the groups.
      *
      * @param group the only group to report on; null for all. Fails as {@link #group} does
      * @param site counts only the time while the primary was in this site; null for all sites
-     * @param sinceWallMillis the beginning of the period
+     * @param sinceMillis the beginning of the period
      */
     CompletableFuture<ReportView> report(
-            @Nullable String group, @Nullable String site, long sinceWallMillis, boolean local);
+            @Nullable String group, @Nullable String site, long sinceMillis, boolean local);
 
     /** The masters. */
     CompletableFuture<MastersView> masters(boolean local);
@@ -81,22 +81,22 @@ public interface AdminBackend {
      *
      * @return a future that completes once the act is committed, or refused with a sentence
      */
-    CompletableFuture<CommandResult> command(Act act);
+    CompletableFuture<CommandResult> execute(AdminCommand command);
 
     /** The answer that an act would get now. Nothing changes. Fails as a bad request for acts that the decision thread doesn't judge. */
-    CompletableFuture<CommandResult> judge(Act act);
+    CompletableFuture<CommandResult> validate(AdminCommand command);
 
     /** Whether this master leads, as far as it knows. Returns at once. */
-    boolean leading();
+    boolean isLeader();
 
     /**
      * The switch to plan.
      *
      * @param failover whether the primary is replaced as if it were lost, even if it is well
-     * @param to the member that is to take over; null for the best
+     * @param target the member that is to take over; null for the best
      */
     record PlanQuery(
-            String group, boolean failover, @Nullable String to) {}
+            String group, boolean failover, @Nullable String target) {}
 
     /**
      * A filter for the switch log.
@@ -104,21 +104,21 @@ public interface AdminBackend {
      * @param group the only group to show; null for all
      * @param epoch only the switch of this epoch; 0 for all
      * @param limit the maximum number of switches, and also of other events, 1 to 1000
-     * @param sinceWallMillis only switches that began, and other events that happened, at this time or later; 0 for all
+     * @param sinceMillis only switches that began, and other events that happened, at this time or later; 0 for all
      * @param afterIndex only entries after this index; 0 for all
-     * @param untilWallMillis only switches and events that began at this time or earlier; {@code Long.MAX_VALUE} for all
+     * @param untilMillis only switches and events that began at this time or earlier; {@code Long.MAX_VALUE} for all
      * @param kind only switches or other events of this kind; null for all
-     * @param by only switches and events by a rule or operator whose name contains this word; null for all
+     * @param actor only switches and events by a rule or operator whose name contains this word; null for all
      * @param member only switches and events about this member; null for all
      */
     record LogQuery(
             @Nullable String group,
             long epoch,
             int limit,
-            long sinceWallMillis,
+            long sinceMillis,
             long afterIndex,
-            long untilWallMillis,
+            long untilMillis,
             @Nullable String kind,
-            @Nullable String by,
+            @Nullable String actor,
             @Nullable String member) {}
 }

@@ -1,6 +1,6 @@
 package org.haarbiter.master.admin;
 
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /** A request that can't be answered, with the sentence that the caller reads. */
@@ -29,17 +29,17 @@ public final class AdminException extends Exception {
         /** A mistake in the arbiter. */
         FAULT("fault", 500);
 
-        private final String word;
+        private final String label;
         private final int status;
 
-        Kind(String word, int status) {
-            this.word = word;
+        Kind(String label, int status) {
+            this.label = label;
             this.status = status;
         }
 
         /** The kind's name in the API. */
-        public String word() {
-            return word;
+        public String label() {
+            return label;
         }
 
         /** The kind's HTTP status. */
@@ -49,27 +49,27 @@ public final class AdminException extends Exception {
     }
 
     private final Kind kind;
-    private final transient @Nullable Endpoint leader;
+    private final transient @Nullable HostPort leader;
 
-    private AdminException(Kind kind, String sentence, @Nullable Endpoint leader, @Nullable Throwable cause) {
-        super(sentence, cause);
+    private AdminException(Kind kind, String message, @Nullable HostPort leader, @Nullable Throwable cause) {
+        super(message, cause);
         this.kind = kind;
         this.leader = leader;
     }
 
     /** Creates an exception of a kind that names no leader. */
-    public AdminException(Kind kind, String sentence) {
-        this(kind, sentence, null, null);
+    public AdminException(Kind kind, String message) {
+        this(kind, message, null, null);
     }
 
     /** Creates an exception with a cause, for the master's own log. */
-    public AdminException(Kind kind, String sentence, Throwable cause) {
-        this(kind, sentence, null, cause);
+    public AdminException(Kind kind, String message, Throwable cause) {
+        this(kind, message, null, cause);
     }
 
     /** The exception for an unknown name. */
-    public static AdminException notFound(String sentence) {
-        return new AdminException(Kind.NOT_FOUND, sentence);
+    public static AdminException notFound(String message) {
+        return new AdminException(Kind.NOT_FOUND, message);
     }
 
     /**
@@ -77,7 +77,7 @@ public final class AdminException extends Exception {
      *
      * @param leaderAdmin the address of the leader's admin API; null if there is no leader, or its address isn't known
      */
-    public static AdminException notLeader(@Nullable Endpoint leaderAdmin) {
+    public static AdminException notLeader(@Nullable HostPort leaderAdmin) {
         return leaderAdmin == null
                 ? new AdminException(
                         Kind.NO_LEADER,
@@ -93,7 +93,7 @@ public final class AdminException extends Exception {
     }
 
     /** The address of the leader's admin API. */
-    public @Nullable Endpoint leader() {
+    public @Nullable HostPort leader() {
         return leader;
     }
 }

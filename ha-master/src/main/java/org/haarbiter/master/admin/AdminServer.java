@@ -30,25 +30,25 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLSession;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.Acts;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.ErrorView;
-import org.haarbiter.admin.MasterView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.admin.MeView;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.http.HttpPort;
-import org.haarbiter.http.HttpPort.Reply;
-import org.haarbiter.http.HttpPort.Request;
-import org.haarbiter.http.MetricsText;
-import org.haarbiter.link.CertificateNames;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.RequestRate;
-import org.haarbiter.link.Tls;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AdminCommandBinder;
+import org.haarbiter.common.api.CallerView;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.ErrorView;
+import org.haarbiter.common.api.MasterView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.http.HttpListener;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
+import org.haarbiter.common.http.MetricsText;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.ratelimit.RateLimiter;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.master.admin.AdminException.Kind;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,7 +58,7 @@ import org.slf4j.LoggerFactory;
  * {@link ErrorView}. A master that doesn't lead answers 307 with the leader's address in {@code Location} and in the body. If there
  * is no leader, the master answers 503, or, with {@code ?local=true}, from its own knowledge.
  *
- * <p>With TLS the server speaks HTTPS. It asks for a certificate without requiring one, since a token does as well. {@link Access}
+ * <p>With TLS the server speaks HTTPS. It asks for a certificate without requiring one, since a token does as well. {@link Authorizer}
  * decides what each caller may do; {@code /health} and {@code /leader} are for everybody. Requests that a foreign page can make a
  * browser send are refused. Commands need the header {@code X-HA-Arbiter: 1}, and an {@code Origin} must be this port's own, which
  * serves {@link ConsoleFiles}.
@@ -72,27 +72,28 @@ public final class AdminServer implements AutoCloseable {
     /** The header that tells a page the version of the console that this master serves. */
     private static final String CONSOLE_HEADER = "X-HA-Console";
 
-    static final String STATUS = "/v1/status";
-    static final String COMMANDS = "/v1/commands";
-    private static final String PLANS = "/v1/plans";
-    private static final int BODY_LIMIT_BYTES = 16 * 1024;
-    private static final long ANSWER_LIMIT_MILLIS = 10_000;
-    private static final long HEALTH_LIMIT_MILLIS = 1_000;
-    private static final Set<Kind> REFUSED = EnumSet.of(Kind.UNAUTHENTICATED, Kind.FORBIDDEN, Kind.TOO_MANY_REQUESTS);
-    private static final int SAID_LIMIT = 100;
+    static final String STATUS_PATH = "/v1/status";
+    static final String COMMANDS_PATH = "/v1/commands";
+    private static final String PLANS_PATH = "/v1/plans";
+    private static final int MAX_BODY_BYTES = 16 * 1024;
+    private static final long RESPONSE_TIMEOUT_MILLIS = 10_000;
+    private static final long HEALTH_TIMEOUT_MILLIS = 1_000;
+    private static final Set<Kind> REJECTION_KINDS =
+            EnumSet.of(Kind.UNAUTHENTICATED, Kind.FORBIDDEN, Kind.TOO_MANY_REQUESTS);
+    private static final int MAX_CLAIMED_NAME_LENGTH = 100;
 
     /** The session cookie's name. The cookie is sent only to this host, and only from pages of the same domain. */
-    private static final String SESSION = "__Host-ha";
+    private static final String SESSION_COOKIE = "__Host-ha";
 
     private static final Pattern COOKIE_VALUE = Pattern.compile("[A-Za-z0-9+/=._~-]{0,500}");
 
     /** The limit of concurrent requests for the switch log. An answer with the whole log takes some MB while it is written. */
-    private static final int MOST_LOGS = 8;
+    private static final int MAX_LOG_QUERIES = 8;
 
-    private static final long LOG_MILLIS = 2_000;
+    private static final long LOG_QUERY_WAIT_MILLIS = 2_000;
 
     /** The burst limit of requests from one address. It allows for many runs of hactl watch, and a Prometheus beside them. */
-    private static final int REQUESTS_AT_ONCE = 1_000;
+    private static final int REQUEST_BURST = 1_000;
 
     private static final int REQUESTS_PER_SECOND = 200;
 
@@ -128,30 +129,30 @@ public final class AdminServer implements AutoCloseable {
             Map.entry("GET /leader", "200 on the leader, 503 elsewhere")));
 
     /** The role that each action requires, by the action's word. */
-    public static SortedMap<String, Role> roles() {
-        TreeMap<String, Role> roles = new TreeMap<>();
-        Acts.all().forEach((word, kind) -> roles.put(word, role(kind)));
+    public static SortedMap<String, AccessRole> requiredRoles() {
+        TreeMap<String, AccessRole> roles = new TreeMap<>();
+        AdminCommandBinder.typesByAction().forEach((action, kind) -> roles.put(action, requiredRole(kind)));
         return roles;
     }
 
-    private static Role role(Class<? extends Act> kind) {
-        return Act.OfAdmin.class.isAssignableFrom(kind) ? Role.ADMIN : Role.OPERATOR;
+    private static AccessRole requiredRole(Class<? extends AdminCommand> kind) {
+        return AdminCommand.AdminOnly.class.isAssignableFrom(kind) ? AccessRole.ADMIN : AccessRole.OPERATOR;
     }
 
     private final AdminBackend backend;
     private final CollectorRegistry metrics;
-    private final @Nullable Tls tls;
-    private final Access access;
-    private final RequestRate rate = new RequestRate(REQUESTS_AT_ONCE, REQUESTS_PER_SECOND);
-    private final Semaphore logs = new Semaphore(MOST_LOGS);
-    private final HttpPort port;
+    private final @Nullable TlsContext tls;
+    private final Authorizer authorizer;
+    private final RateLimiter rateLimiter = new RateLimiter(REQUEST_BURST, REQUESTS_PER_SECOND);
+    private final Semaphore logQuerySlots = new Semaphore(MAX_LOG_QUERIES);
+    private final HttpListener listener;
     private final ConsoleFiles console = new ConsoleFiles();
     private final ConsoleSettings consoleSettings;
-    private final Relay relay;
-    private final OtherClusters others;
+    private final LeaderProxy leaderProxy;
+    private final RemoteClusterClient remoteClusters;
 
     /** The newest status that was sent, and its bytes. Guarded by this. */
-    private Map.@Nullable Entry<StatusView, Packed> picture;
+    private Map.@Nullable Entry<StatusView, CachedResponse> cachedStatus;
 
     private final ObjectMapper json = JsonMapper.builder()
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
@@ -160,7 +161,7 @@ public final class AdminServer implements AutoCloseable {
     /**
      * Listens at once.
      *
-     * @param address port 0 picks a free one, see {@link #port}
+     * @param address port 0 picks a free one, see {@link #listener}
      * @param tls null for plain text
      * @throws IOException where the address can't be bound
      */
@@ -168,214 +169,220 @@ public final class AdminServer implements AutoCloseable {
             InetSocketAddress address,
             AdminBackend backend,
             CollectorRegistry metrics,
-            @Nullable Tls tls,
-            Access access,
+            @Nullable TlsContext tls,
+            Authorizer authorizer,
             ConsoleSettings consoleSettings)
             throws IOException {
         this.backend = backend;
         this.metrics = metrics;
         this.tls = tls;
-        this.access = access;
+        this.authorizer = authorizer;
         this.consoleSettings = consoleSettings;
-        this.relay = new Relay(tls);
-        this.others = new OtherClusters(consoleSettings.clusters(), tls);
-        this.port = new HttpPort(
+        this.leaderProxy = new LeaderProxy(tls);
+        this.remoteClusters = new RemoteClusterClient(consoleSettings.clusters(), tls);
+        this.listener = new HttpListener(
                 "admin", address, tls, THREADS, request -> handle(request).with(CONSOLE_HEADER, console.version()));
     }
 
     /** The port it listens on. */
     public int port() {
-        return port.port();
+        return listener.port();
     }
 
     private Reply handle(Request request) {
         try {
-            return answerOrAsk(request);
+            return respondOrProxy(request);
         } catch (AdminException e) {
-            if (REFUSED.contains(e.kind())) {
-                refused(request, e);
+            if (REJECTION_KINDS.contains(e.kind())) {
+                recordRejection(request, e);
             }
-            return error(request, e);
+            return errorReply(request, e);
         } catch (RuntimeException | IOException e) {
             LOG.error("{} {}", request.method(), request.uri(), e);
-            return error(request, new AdminException(Kind.FAULT, "a fault in the master, see its log: " + e));
+            return errorReply(request, new AdminException(Kind.FAULT, "a fault in the master, see its log: " + e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return error(request, new AdminException(Kind.FAULT, "this master is stopping"));
+            return errorReply(request, new AdminException(Kind.FAULT, "this master is stopping"));
         }
     }
 
     /** Answers a request, or relays it to the leader if this master doesn't lead. A page may talk only to the master that served it. */
-    private Reply answerOrAsk(Request request) throws AdminException, IOException, InterruptedException {
+    private Reply respondOrProxy(Request request) throws AdminException, IOException, InterruptedException {
         try {
-            return answer(request);
+            return route(request);
         } catch (AdminException e) {
-            Endpoint leader = e.leader();
-            if (leader == null || !request.headers().contains(Relay.WANTED)) {
+            HostPort leader = e.leader();
+            if (leader == null || !request.headers().contains(LeaderProxy.RELAY_HEADER)) {
                 throw e;
             }
-            return request.uri().getPath().equals(STATUS)
-                    ? relay.askForAll(leader, request, caller(request))
-                    : relay.ask(Relay.LEADER, leader, request, caller(request));
+            return request.uri().getPath().equals(STATUS_PATH)
+                    ? leaderProxy.forwardStatus(leader, request, authenticate(request))
+                    : leaderProxy.forward(LeaderProxy.LEADER_LABEL, leader, request, authenticate(request));
         }
     }
 
-    private void refused(Request request, AdminException e) {
-        limits().refused(
-                        e.kind() == Kind.TOO_MANY_REQUESTS ? PortLimits.Reason.RATE : PortLimits.Reason.ACCESS,
-                        host(request),
+    private void recordRejection(Request request, AdminException e) {
+        limits().recordRejection(
+                        e.kind() == Kind.TOO_MANY_REQUESTS
+                                ? ConnectionLimits.Reason.RATE
+                                : ConnectionLimits.Reason.ACCESS,
+                        clientHost(request),
                         request.method() + " " + request.uri().getRawPath() + ": " + e.getMessage(),
                         Ticker.SYSTEM.nanos());
     }
 
-    private static String host(Request request) {
-        return request.from().getAddress().getHostAddress();
+    private static String clientHost(Request request) {
+        return request.remoteAddress().getAddress().getHostAddress();
     }
 
     /** The port's limits with their refusals, for metrics. */
-    public PortLimits limits() {
-        return port.limits();
+    public ConnectionLimits limits() {
+        return listener.limits();
     }
 
-    private Reply answer(Request request) throws AdminException, IOException, InterruptedException {
+    private Reply route(Request request) throws AdminException, IOException, InterruptedException {
         String path = request.uri().getPath();
         if (!path.startsWith("/")) {
             throw new AdminException(Kind.BAD_REQUEST, "the path must begin with /");
         }
-        if (!rate.take(relay.payer(host(request), request), Ticker.SYSTEM.nanos())) {
+        if (!rateLimiter.tryAcquire(leaderProxy.rateLimitKey(clientHost(request), request), Ticker.SYSTEM.nanos())) {
             throw new AdminException(
                     Kind.TOO_MANY_REQUESTS,
-                    "more than " + REQUESTS_PER_SECOND + " requests a second from " + host(request)
+                    "more than " + REQUESTS_PER_SECOND + " requests a second from " + clientHost(request)
                             + " (must be fewer; ask more slowly)");
         }
         String method = request.method();
-        if (consoleSettings.enabled() && ConsoleFiles.serves(path, request)) {
+        if (consoleSettings.enabled() && ConsoleFiles.handles(path, request)) {
             if (path.equals(ConsoleFiles.ROOT) && method.equals("GET")) {
-                beginPicture(request);
+                prefetchStatus(request);
             }
             return method.equals("GET") || method.equals("HEAD")
-                    ? console.answer(path, request)
-                    : wrongMethod(method, path, "GET");
+                    ? console.serve(path, request)
+                    : methodNotAllowed(method, path, "GET");
         }
         if (path.equals("/v1/session")) {
-            return method.equals("POST") ? session(request) : wrongMethod(method, path, "POST");
+            return method.equals("POST") ? handleSession(request) : methodNotAllowed(method, path, "POST");
         }
-        if (path.equals(COMMANDS) || path.equals(PLANS)) {
+        if (path.equals(COMMANDS_PATH) || path.equals(PLANS_PATH)) {
             if (!method.equals("POST")) {
-                return wrongMethod(method, path, "POST");
+                return methodNotAllowed(method, path, "POST");
             }
-            return command(request, path.equals(PLANS));
+            return handleCommand(request, path.equals(PLANS_PATH));
         }
-        List<String> parts = parts(path);
-        if (parts.equals(List.of("metrics")) && access.openMetrics()) {
+        List<String> segments = pathSegments(path);
+        if (segments.equals(List.of("metrics")) && authorizer.anonymousMetrics()) {
             checkHost(request);
-        } else if (parts.size() != 1 || !List.of("health", "leader").contains(parts.get(0))) {
-            Access.require(caller(request), parts.equals(List.of("v1", "backup")) ? Role.ADMIN : Role.VIEWER, path);
+        } else if (segments.size() != 1 || !List.of("health", "leader").contains(segments.get(0))) {
+            Authorizer.requireRole(
+                    authenticate(request),
+                    segments.equals(List.of("v1", "backup")) ? AccessRole.ADMIN : AccessRole.VIEWER,
+                    path);
         }
-        boolean known = switch (parts.size()) {
+        boolean knownPath = switch (segments.size()) {
             case 0 -> true;
-            case 1 -> List.of("metrics", "health", "leader").contains(parts.get(0));
+            case 1 -> List.of("metrics", "health", "leader").contains(segments.get(0));
             case 2 ->
-                parts.get(0).equals("v1")
+                segments.get(0).equals("v1")
                         && List.of("status", "masters", "log", "report", "dns", "endpoints", "me", "backup")
-                                .contains(parts.get(1));
+                                .contains(segments.get(1));
             case 3 ->
-                parts.get(0).equals("v1")
+                segments.get(0).equals("v1")
                         && List.of("groups", "endpoints", "sites", "masters", "clusters")
-                                .contains(parts.get(1));
+                                .contains(segments.get(1));
             case 4 ->
-                parts.get(0).equals("v1")
-                        && parts.get(1).equals("groups")
-                        && List.of("why", "plan").contains(parts.get(3));
+                segments.get(0).equals("v1")
+                        && segments.get(1).equals("groups")
+                        && List.of("why", "plan").contains(segments.get(3));
             default -> false;
         };
-        if (!known) {
+        if (!knownPath) {
             return json(
                     404,
                     new ErrorView(
-                            Kind.NOT_FOUND.word(),
+                            Kind.NOT_FOUND.label(),
                             "no path " + path + " (there are " + String.join(", ", PATHS.keySet()) + ")",
                             null));
         }
         if (!method.equals("GET") && !method.equals("HEAD")) {
-            return wrongMethod(method, path, "GET");
+            return methodNotAllowed(method, path, "GET");
         }
-        return view(request, parts);
+        return handleGet(request, segments);
     }
 
-    private Reply view(Request request, List<String> parts) throws AdminException, IOException, InterruptedException {
-        if (parts.isEmpty()) {
+    private Reply handleGet(Request request, List<String> segments)
+            throws AdminException, IOException, InterruptedException {
+        if (segments.isEmpty()) {
             return json(200, PATHS);
         }
-        if (parts.size() == 1) {
-            return switch (parts.get(0)) {
-                case "metrics" -> metrics();
-                case "leader" -> leader();
-                default -> health();
+        if (segments.size() == 1) {
+            return switch (segments.get(0)) {
+                case "metrics" -> handleMetrics();
+                case "leader" -> handleLeader();
+                default -> handleHealth();
             };
         }
-        Map<String, String> query = query(request.uri().getRawQuery());
-        if (parts.get(1).equals("me")) {
-            checkKnown(query, List.of());
+        Map<String, String> query = parseQuery(request.uri().getRawQuery());
+        if (segments.get(1).equals("me")) {
+            checkParameters(query, List.of());
             return json(
                     200,
-                    me(
-                            caller(request),
+                    callerView(
+                            authenticate(request),
                             !request.headers().contains(HttpHeaderNames.AUTHORIZATION)
                                     && authorization(request) != null));
         }
-        if (parts.get(1).equals("clusters")) {
-            checkKnown(query, List.of());
-            return others.status(parts.get(2));
+        if (segments.get(1).equals("clusters")) {
+            checkParameters(query, List.of());
+            return remoteClusters.status(segments.get(2));
         }
-        boolean local = flag(query);
-        if (parts.get(1).equals("log")) {
-            checkKnown(
+        boolean local = parseLocal(query);
+        if (segments.get(1).equals("log")) {
+            checkParameters(
                     query,
                     List.of("local", "group", "epoch", "limit", "since", "after", "until", "kind", "by", "member"));
-            long epoch = number(query, "epoch", 0, 0, Long.MAX_VALUE);
+            long epoch = parseNumber(query, "epoch", 0, 0, Long.MAX_VALUE);
             String group = query.get("group");
             if (epoch > 0 && group == null) {
                 throw new AdminException(Kind.BAD_REQUEST, "epoch needs a group: every group counts its own");
             }
-            int limit = (int) number(query, "limit", 20, 1, 1_000);
-            long since = number(query, "since", 0, 0, Long.MAX_VALUE);
-            long after = number(query, "after", 0, 0, Long.MAX_VALUE);
-            AdminBackend.LogQuery wanted = new AdminBackend.LogQuery(
+            int limit = (int) parseNumber(query, "limit", 20, 1, 1_000);
+            long since = parseNumber(query, "since", 0, 0, Long.MAX_VALUE);
+            long after = parseNumber(query, "after", 0, 0, Long.MAX_VALUE);
+            AdminBackend.LogQuery logQuery = new AdminBackend.LogQuery(
                     group,
                     epoch,
                     limit,
                     since,
                     after,
-                    number(query, "until", Long.MAX_VALUE, 0, Long.MAX_VALUE),
+                    parseNumber(query, "until", Long.MAX_VALUE, 0, Long.MAX_VALUE),
                     query.get("kind"),
                     query.get("by"),
                     query.get("member"));
-            if (!logs.tryAcquire(LOG_MILLIS, TimeUnit.MILLISECONDS)) {
+            if (!logQuerySlots.tryAcquire(LOG_QUERY_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
                 throw new AdminException(
-                        Kind.OVERLOADED, MOST_LOGS + " others ask for the switch log at this moment; ask again");
+                        Kind.OVERLOADED, MAX_LOG_QUERIES + " others ask for the switch log at this moment; ask again");
             }
             try {
-                return json(200, await(backend.log(wanted, local)));
+                return json(200, await(backend.auditLog(logQuery, local)));
             } finally {
-                logs.release();
+                logQuerySlots.release();
             }
         }
-        if (parts.get(1).equals("report")) {
-            checkKnown(query, List.of("local", "group", "site", "since"));
-            long since = number(query, "since", 0, 0, Long.MAX_VALUE);
+        if (segments.get(1).equals("report")) {
+            checkParameters(query, List.of("local", "group", "site", "since"));
+            long since = parseNumber(query, "since", 0, 0, Long.MAX_VALUE);
             return json(200, await(backend.report(query.get("group"), query.get("site"), since, local)));
         }
-        if (parts.get(1).equals("dns")) {
-            checkKnown(query, List.of("local", "group", "read"));
+        if (segments.get(1).equals("dns")) {
+            checkParameters(query, List.of("local", "group", "read"));
             String read = query.getOrDefault("read", "last");
             if (!List.of("last", "now").contains(read)) {
                 throw new AdminException(Kind.BAD_REQUEST, "read: '" + read + "' (must be now or last)");
             }
             return json(200, await(backend.dns(query.get("group"), read.equals("now"), local)));
         }
-        if (parts.size() == 4 && parts.get(3).equals("plan")) {
-            checkKnown(query, List.of("kind", "to"));
+        if (segments.size() == 4 && segments.get(3).equals("plan")) {
+            checkParameters(query, List.of("kind", "to"));
             String kind = query.getOrDefault("kind", "switchover");
             if (!List.of("switchover", "failover").contains(kind)) {
                 throw new AdminException(Kind.BAD_REQUEST, "kind: '" + kind + "' (must be switchover or failover)");
@@ -383,42 +390,45 @@ public final class AdminServer implements AutoCloseable {
             return json(
                     200,
                     await(backend.plan(
-                            new AdminBackend.PlanQuery(parts.get(2), kind.equals("failover"), query.get("to")))));
+                            new AdminBackend.PlanQuery(segments.get(2), kind.equals("failover"), query.get("to")))));
         }
-        checkKnown(query, List.of("local"));
-        if (parts.get(1).equals("backup")) {
-            LOG.info("a backup is requested from {}", request.from());
+        checkParameters(query, List.of("local"));
+        if (segments.get(1).equals("backup")) {
+            LOG.info("a backup is requested from {}", request.remoteAddress());
             return json(200, await(backend.backup(local)));
         }
-        if (parts.get(1).equals("endpoints")) {
+        if (segments.get(1).equals("endpoints")) {
             return json(
                     200,
-                    parts.size() == 2
+                    segments.size() == 2
                             ? await(backend.endpoints(local))
-                            : await(backend.endpointGroup(parts.get(2), local)));
+                            : await(backend.endpointGroup(segments.get(2), local)));
         }
-        if (parts.get(1).equals("sites")) {
-            return json(200, await(backend.site(parts.get(2), local)));
+        if (segments.get(1).equals("sites")) {
+            return json(200, await(backend.site(segments.get(2), local)));
         }
-        if (parts.get(1).equals("masters")) {
-            return parts.size() == 2 ? json(200, await(backend.masters(local))) : master(request, parts.get(2));
+        if (segments.get(1).equals("masters")) {
+            return segments.size() == 2
+                    ? json(200, await(backend.masters(local)))
+                    : handleMaster(request, segments.get(2));
         }
-        if (parts.size() == 2) {
-            return packed(await(backend.status(local))).answer(request);
+        if (segments.size() == 2) {
+            return statusResponse(await(backend.status(local))).toReply(request);
         }
-        String group = parts.get(2);
-        return json(200, parts.size() == 3 ? await(backend.group(group, local)) : await(backend.why(group, local)));
+        String group = segments.get(2);
+        return json(
+                200, segments.size() == 3 ? await(backend.group(group, local)) : await(backend.explain(group, local)));
     }
 
     /** Checks the Host header on a plain port. With TLS the browser itself finds that the certificate isn't the page's. */
     private void checkHost(Request request) throws AdminException {
         if (tls == null) {
-            access.mayBeFor(request.headers().get("Host"));
+            authorizer.checkHost(request.headers().get("Host"));
         }
     }
 
-    private Access.Caller caller(Request request) throws AdminException {
-        if (access.forEverybody()) {
+    private Authorizer.Caller authenticate(Request request) throws AdminException {
+        if (authorizer.allowsAll()) {
             checkHost(request);
         }
         CertificateNames names = CertificateNames.NONE;
@@ -426,14 +436,15 @@ public final class AdminServer implements AutoCloseable {
         if (session != null && tls != null) {
             names = CertificateNames.of(session);
             // A connection may be older than what was changed since.
-            String objection = tls.objection(session);
-            if (objection != null) {
-                throw new AdminException(Kind.UNAUTHENTICATED, objection);
+            String rejection = tls.validationError(session);
+            if (rejection != null) {
+                throw new AdminException(Kind.UNAUTHENTICATED, rejection);
             }
         }
-        Access.Caller relayed = relay.caller(names, request);
-        Access.Caller caller = relayed != null ? relayed : access.caller(names, authorization(request));
-        request.known().set(true);
+        Authorizer.Caller proxiedCaller = leaderProxy.proxiedCaller(names, request);
+        Authorizer.Caller caller =
+                proxiedCaller != null ? proxiedCaller : authorizer.authenticate(names, authorization(request));
+        request.authenticated().set(true);
         return caller;
     }
 
@@ -442,22 +453,22 @@ public final class AdminServer implements AutoCloseable {
      * scripts.
      */
     private static @Nullable String authorization(Request request) {
-        String given = request.headers().get(HttpHeaderNames.AUTHORIZATION);
-        if (given != null) {
-            return given;
+        String header = request.headers().get(HttpHeaderNames.AUTHORIZATION);
+        if (header != null) {
+            return header;
         }
         String cookies = request.headers().get(HttpHeaderNames.COOKIE);
         return cookies == null
                 ? null
                 : ServerCookieDecoder.STRICT.decode(cookies).stream()
-                        .filter(cookie -> cookie.name().equals(SESSION))
+                        .filter(cookie -> cookie.name().equals(SESSION_COOKIE))
                         .map(cookie -> "Bearer " + cookie.value())
                         .findFirst()
                         .orElse(null);
     }
 
     /** Returns the given token as a cookie, or removes the cookie if the token is empty. The server keeps no session. */
-    private Reply session(Request request) throws AdminException, IOException {
+    private Reply handleSession(Request request) throws AdminException, IOException {
         if (!"1".equals(request.headers().get(COMMAND_HEADER))) {
             throw new AdminException(Kind.BAD_REQUEST, "a session needs the header " + COMMAND_HEADER + ": 1");
         }
@@ -470,25 +481,27 @@ public final class AdminServer implements AutoCloseable {
         if (!token.isTextual() || !COOKIE_VALUE.matcher(token.textValue()).matches()) {
             throw new AdminException(Kind.BAD_REQUEST, "token: must be a token of the masters' tokens-file, or empty");
         }
-        String end = "; Path=/; HttpOnly; Secure; SameSite=Strict";
+        String attributes = "; Path=/; HttpOnly; Secure; SameSite=Strict";
         if (token.textValue().isEmpty()) {
-            return json(200, new TreeMap<>()).with(HttpHeaderNames.SET_COOKIE, SESSION + "=; Max-Age=0" + end);
+            return json(200, new TreeMap<>())
+                    .with(HttpHeaderNames.SET_COOKIE, SESSION_COOKIE + "=; Max-Age=0" + attributes);
         }
-        Access.Caller owner = access.caller(CertificateNames.NONE, "Bearer " + token.textValue());
-        return json(200, me(owner, true)).with(HttpHeaderNames.SET_COOKIE, SESSION + "=" + token.textValue() + end);
+        Authorizer.Caller owner = authorizer.authenticate(CertificateNames.NONE, "Bearer " + token.textValue());
+        return json(200, callerView(owner, true))
+                .with(HttpHeaderNames.SET_COOKIE, SESSION_COOKIE + "=" + token.textValue() + attributes);
     }
 
-    private MeView me(Access.Caller caller, boolean session) {
-        TreeMap<String, String> needs = new TreeMap<>();
-        roles().forEach((act, role) -> {
-            if (!caller.role().covers(role)) {
-                needs.put(act, role.word());
+    private CallerView callerView(Authorizer.Caller caller, boolean session) {
+        TreeMap<String, String> requiredRoles = new TreeMap<>();
+        requiredRoles().forEach((action, role) -> {
+            if (!caller.parseRole().covers(role)) {
+                requiredRoles.put(action, role.label());
             }
         });
-        return new MeView(
+        return new CallerView(
                 caller.name() == null ? "" : caller.name(),
-                caller.role().word(),
-                needs,
+                caller.parseRole().label(),
+                requiredRoles,
                 session,
                 consoleSettings.address(),
                 consoleSettings.links(),
@@ -496,50 +509,51 @@ public final class AdminServer implements AutoCloseable {
     }
 
     /** Has the picture made while a browser loads the page. If that fails, the page's own question says why. */
-    private void beginPicture(Request request) {
+    private void prefetchStatus(Request request) {
         try {
-            Access.require(caller(request), Role.VIEWER, STATUS);
-            var unused = backend.status(false).thenAccept(this::packed);
+            Authorizer.requireRole(authenticate(request), AccessRole.VIEWER, STATUS_PATH);
+            var unused = backend.status(false).thenAccept(this::statusResponse);
         } catch (AdminException e) {
             LOG.debug("no picture is begun for somebody who has yet to log in: {}", e.getMessage());
         }
     }
 
     /** The picture as it is sent, packed once for all callers. */
-    private synchronized Packed packed(StatusView status) {
-        Map.Entry<StatusView, Packed> last = picture;
-        if (last == null || !last.getKey().equals(status)) {
+    private synchronized CachedResponse statusResponse(StatusView status) {
+        Map.Entry<StatusView, CachedResponse> cached = cachedStatus;
+        if (cached == null || !cached.getKey().equals(status)) {
             try {
-                last = Map.entry(status, Packed.of(JSON, json.writeValueAsBytes(status)));
+                cached = Map.entry(status, CachedResponse.of(JSON, json.writeValueAsBytes(status)));
             } catch (JsonProcessingException e) {
                 throw new UncheckedIOException(e);
             }
-            picture = last;
+            cachedStatus = cached;
         }
-        return last.getValue();
+        return cached.getValue();
     }
 
     /** The view of one master. Another master is asked only for a page, which can't go there by itself. */
-    private Reply master(Request request, String name) throws AdminException, InterruptedException {
-        MastersView own = await(backend.masters(true));
-        if (own.answeredBy().equals(name)) {
-            return json(200, own);
+    private Reply handleMaster(Request request, String name) throws AdminException, InterruptedException {
+        MastersView localView = await(backend.masters(true));
+        if (localView.answeredBy().equals(name)) {
+            return json(200, localView);
         }
-        MasterView other = own.masters().stream()
+        MasterView other = localView.masters().stream()
                 .filter(master -> master.name().equals(name) && !master.admin().isEmpty())
                 .findFirst()
                 .orElseThrow(() -> AdminException.notFound("no master '" + name + "' (the settings of "
-                        + own.answeredBy() + " must name it, and it must vote)"));
-        if (!request.headers().contains(Relay.WANTED)) {
+                        + localView.answeredBy() + " must name it, and it must vote)"));
+        if (!request.headers().contains(LeaderProxy.RELAY_HEADER)) {
             throw AdminException.notFound(
-                    "this is master " + own.answeredBy() + " (ask " + name + " at " + other.admin() + ")");
+                    "this is master " + localView.answeredBy() + " (ask " + name + " at " + other.admin() + ")");
         }
-        return relay.ask("master " + name, Endpoint.parse(other.admin()), request, caller(request));
+        return leaderProxy.forward("master " + name, HostPort.parse(other.admin()), request, authenticate(request));
     }
 
     // Commands
 
-    private Reply command(Request request, boolean planOnly) throws AdminException, IOException, InterruptedException {
+    private Reply handleCommand(Request request, boolean dryRun)
+            throws AdminException, IOException, InterruptedException {
         if (!"1".equals(request.headers().get(COMMAND_HEADER))) {
             throw new AdminException(
                     Kind.BAD_REQUEST, "a command needs the header " + COMMAND_HEADER + ": 1, as hactl sends it");
@@ -555,31 +569,36 @@ public final class AdminServer implements AutoCloseable {
             // A foreign page whose name leads to this master for a moment.
             checkHost(request);
         }
-        Access.Caller caller = caller(request);
-        if (request.body().size() > BODY_LIMIT_BYTES) {
+        Authorizer.Caller caller = authenticate(request);
+        if (request.body().size() > MAX_BODY_BYTES) {
             throw new AdminException(
                     Kind.BAD_REQUEST,
-                    "request: more than " + BODY_LIMIT_BYTES + " bytes (must be a command of at most that)");
+                    "request: more than " + MAX_BODY_BYTES + " bytes (must be a command of at most that)");
         }
-        Act act = act(request.body().toByteArray(), caller);
-        if (planOnly) {
-            return json(200, await(backend.judge(act)));
+        AdminCommand command = parseCommand(request.body().toByteArray(), caller);
+        if (dryRun) {
+            return json(200, await(backend.validate(command)));
         }
-        LOG.info("{}: asked from {}", Acts.write(act), request.from());
-        CommandResult result = await(backend.command(act));
+        LOG.info("{}: asked from {}", AdminCommandBinder.write(command), request.remoteAddress());
+        CommandResult result = await(backend.execute(command));
         return json(result.accepted() ? 200 : 409, result);
     }
 
-    private Act act(byte[] body, Access.Caller caller) throws AdminException, IOException {
+    private AdminCommand parseCommand(byte[] body, Authorizer.Caller caller) throws AdminException, IOException {
         try {
             if (!(json.readTree(body) instanceof ObjectNode request)) {
                 throw new AdminException(Kind.BAD_REQUEST, "request: must be one JSON object");
             }
-            Access.require(
-                    caller, role(Acts.kind(request)), request.path(Acts.ACTION).textValue());
-            JsonNode said = request.path("by");
-            return Acts.read(request.put(
-                    "by", by(caller, said.isTextual() ? said.textValue().strip() : "")));
+            Authorizer.requireRole(
+                    caller,
+                    requiredRole(AdminCommandBinder.commandType(request)),
+                    request.path(AdminCommandBinder.ACTION).textValue());
+            JsonNode claimedName = request.path("by");
+            return AdminCommandBinder.read(request.put(
+                    "by",
+                    actorName(
+                            caller,
+                            claimedName.isTextual() ? claimedName.textValue().strip() : "")));
         } catch (JsonProcessingException e) {
             throw new AdminException(Kind.BAD_REQUEST, "request: not JSON: " + e.getOriginalMessage(), e);
         } catch (IllegalArgumentException e) {
@@ -591,47 +610,51 @@ public final class AdminServer implements AutoCloseable {
      * The caller's name for the log. The authenticated name comes first. The name that the client claims is unproved, but may help to
      * find a person.
      */
-    private static String by(Access.Caller caller, String said) {
+    private static String actorName(Authorizer.Caller caller, String claimedName) {
         if (caller.name() == null) {
-            return said;
+            return claimedName;
         }
-        return said.isEmpty() || said.equals(caller.name())
+        return claimedName.isEmpty() || claimedName.equals(caller.name())
                 ? caller.name()
-                : caller.name() + " (says " + (said.length() > SAID_LIMIT ? said.substring(0, SAID_LIMIT) : said) + ")";
+                : caller.name() + " (says "
+                        + (claimedName.length() > MAX_CLAIMED_NAME_LENGTH
+                                ? claimedName.substring(0, MAX_CLAIMED_NAME_LENGTH)
+                                : claimedName)
+                        + ")";
     }
 
     // The rest
 
-    private Reply metrics() {
+    private Reply handleMetrics() {
         return new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(metrics));
     }
 
-    private Reply leader() {
-        boolean leading = backend.leading();
-        return json(leading ? 200 : 503, new TreeMap<>(Map.of("leading", leading)));
+    private Reply handleLeader() {
+        boolean isLeader = backend.isLeader();
+        return json(isLeader ? 200 : 503, new TreeMap<>(Map.of("leading", isLeader)));
     }
 
-    private Reply health() throws InterruptedException {
+    private Reply handleHealth() throws InterruptedException {
         try {
-            await(backend.masters(true), HEALTH_LIMIT_MILLIS);
-            return json(200, new TreeMap<>(Map.of("healthy", true, "leading", backend.leading())));
+            await(backend.masters(true), HEALTH_TIMEOUT_MILLIS);
+            return json(200, new TreeMap<>(Map.of("healthy", true, "leading", backend.isLeader())));
         } catch (AdminException e) {
             return json(503, new TreeMap<>(Map.of("healthy", false, "sentence", String.valueOf(e.getMessage()))));
         }
     }
 
-    private static <T> T await(CompletableFuture<? extends T> answer) throws AdminException, InterruptedException {
-        return await(answer, ANSWER_LIMIT_MILLIS);
+    private static <T> T await(CompletableFuture<? extends T> future) throws AdminException, InterruptedException {
+        return await(future, RESPONSE_TIMEOUT_MILLIS);
     }
 
-    private static <T> T await(CompletableFuture<? extends T> answer, long limitMillis)
+    private static <T> T await(CompletableFuture<? extends T> future, long timeoutMillis)
             throws AdminException, InterruptedException {
         try {
-            return answer.get(limitMillis, TimeUnit.MILLISECONDS);
+            return future.get(timeoutMillis, TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             throw new AdminException(
                     Kind.TIMEOUT,
-                    "no answer within " + limitMillis
+                    "no answer within " + timeoutMillis
                             + " ms: the master is overloaded or the quorum is lost; a command may yet be carried out"
                             + " (see hactl log)",
                     e);
@@ -640,25 +663,25 @@ public final class AdminServer implements AutoCloseable {
             while (cause instanceof CompletionException && cause.getCause() != null) {
                 cause = cause.getCause();
             }
-            if (cause instanceof AdminException known) {
-                throw known;
+            if (cause instanceof AdminException adminException) {
+                throw adminException;
             }
             LOG.error("the admin API's backend failed", cause);
             throw new AdminException(Kind.FAULT, "a fault in the master, see its log: " + cause, e);
         }
     }
 
-    private static List<String> parts(String path) {
-        List<String> parts = new ArrayList<>();
-        for (String part : path.split("/", -1)) {
-            if (!part.isEmpty()) {
-                parts.add(part);
+    private static List<String> pathSegments(String path) {
+        List<String> segments = new ArrayList<>();
+        for (String segment : path.split("/", -1)) {
+            if (!segment.isEmpty()) {
+                segments.add(segment);
             }
         }
-        return parts;
+        return segments;
     }
 
-    private static Map<String, String> query(@Nullable String raw) throws AdminException {
+    private static Map<String, String> parseQuery(@Nullable String raw) throws AdminException {
         Map<String, String> query = new TreeMap<>();
         for (String pair : raw == null || raw.isEmpty() ? new String[0] : raw.split("&", -1)) {
             int equals = pair.indexOf('=');
@@ -676,17 +699,17 @@ public final class AdminServer implements AutoCloseable {
         return query;
     }
 
-    private static void checkKnown(Map<String, String> query, List<String> known) throws AdminException {
+    private static void checkParameters(Map<String, String> query, List<String> allowed) throws AdminException {
         TreeSet<String> unknown = new TreeSet<>(query.keySet());
-        unknown.removeAll(known);
+        unknown.removeAll(allowed);
         if (!unknown.isEmpty()) {
             throw new AdminException(
                     Kind.BAD_REQUEST,
-                    "query: unknown " + String.join(", ", unknown) + " (known: " + String.join(", ", known) + ")");
+                    "query: unknown " + String.join(", ", unknown) + " (known: " + String.join(", ", allowed) + ")");
         }
     }
 
-    private static boolean flag(Map<String, String> query) throws AdminException {
+    private static boolean parseLocal(Map<String, String> query) throws AdminException {
         String value = query.getOrDefault("local", "false");
         if (!value.equals("true") && !value.equals("false")) {
             throw new AdminException(Kind.BAD_REQUEST, "local: '" + value + "' (must be true or false)");
@@ -694,7 +717,7 @@ public final class AdminServer implements AutoCloseable {
         return value.equals("true");
     }
 
-    private static long number(Map<String, String> query, String name, long fallback, long min, long max)
+    private static long parseNumber(Map<String, String> query, String name, long fallback, long min, long max)
             throws AdminException {
         String value = query.get(name);
         if (value == null) {
@@ -710,17 +733,17 @@ public final class AdminServer implements AutoCloseable {
                 Kind.BAD_REQUEST, name + ": '" + value + "' (must be a whole number, " + min + " to " + max + ")");
     }
 
-    private Reply wrongMethod(String method, String path, String right) {
+    private Reply methodNotAllowed(String method, String path, String allowed) {
         return json(
-                405, new ErrorView(Kind.BAD_REQUEST.word(), method + " " + path + " (must be " + right + ")", null));
+                405, new ErrorView(Kind.BAD_REQUEST.label(), method + " " + path + " (must be " + allowed + ")", null));
     }
 
-    private Reply error(Request request, AdminException e) {
-        Endpoint leader = e.leader();
+    private Reply errorReply(Request request, AdminException e) {
+        HostPort leader = e.leader();
         Reply reply = json(
                 e.kind().status(),
                 new ErrorView(
-                        e.kind().word(), String.valueOf(e.getMessage()), leader == null ? null : leader.toString()));
+                        e.kind().label(), String.valueOf(e.getMessage()), leader == null ? null : leader.toString()));
         return leader == null
                 ? reply
                 : reply.with(HttpHeaderNames.LOCATION, (tls != null ? "https://" : "http://") + leader + request.uri());
@@ -737,6 +760,6 @@ public final class AdminServer implements AutoCloseable {
     /** Stops listening, and cuts off the answers in progress. */
     @Override
     public void close() {
-        port.close();
+        listener.close();
     }
 }

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Properties;
 import java.util.TreeMap;
-import org.haarbiter.http.HttpPort.Reply;
-import org.haarbiter.http.HttpPort.Request;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
 
 /**
  * The console's files, packed once at the start. A path below {@code /console/} that names no file is a place in the page itself.
@@ -18,11 +18,11 @@ import org.haarbiter.http.HttpPort.Request;
  */
 final class ConsoleFiles {
     static final String ROOT = "/console/";
-    private static final String PAGE = "index.html";
+    private static final String INDEX_PAGE = "index.html";
     private static final String LIBRARY = "lit-html.js";
 
-    private static final List<String> NAMES = List.of(
-            PAGE,
+    private static final List<String> FILE_NAMES = List.of(
+            INDEX_PAGE,
             "style.css",
             "icon.svg",
             "app.js",
@@ -42,26 +42,27 @@ final class ConsoleFiles {
             "sites.js");
 
     /** The content types, by file name extension. */
-    private static final Map<String, String> TYPES = Map.of(
+    private static final Map<String, String> CONTENT_TYPES = Map.of(
             "html", "text/html; charset=utf-8",
             "css", "text/css; charset=utf-8",
             "svg", "image/svg+xml",
             "js", "text/javascript; charset=utf-8");
 
     /** The content security policy. It allows only this master's scripts, styles and pictures; texts are never taken for markup. */
-    private static final String POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
-            + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
-            + " require-trusted-types-for 'script'; trusted-types lit-html";
+    private static final String SECURITY_POLICY =
+            "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
+                    + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
+                    + " require-trusted-types-for 'script'; trusted-types lit-html";
 
-    private final Map<String, Packed> files = new TreeMap<>();
+    private final Map<String, CachedResponse> files = new TreeMap<>();
     private final String version;
 
     /** Reads the files. */
     ConsoleFiles() {
-        NAMES.forEach(name -> add(name, "/console/" + name));
+        FILE_NAMES.forEach(name -> add(name, "/console/" + name));
         add(LIBRARY, "/META-INF/resources/webjars/lit-html/" + libraryVersion() + "/" + LIBRARY);
         version = Integer.toHexString(
-                files.values().stream().map(Packed::tag).toList().hashCode());
+                files.values().stream().map(CachedResponse::etag).toList().hashCode());
     }
 
     /** A word that changes with each change of the files. A page that is open offers a reload then. */
@@ -70,8 +71,8 @@ final class ConsoleFiles {
     }
 
     private void add(String name, String resource) {
-        String type = Objects.requireNonNull(TYPES.get(name.substring(name.lastIndexOf('.') + 1)), name);
-        files.put(name, Packed.of(type, read(resource)));
+        String type = Objects.requireNonNull(CONTENT_TYPES.get(name.substring(name.lastIndexOf('.') + 1)), name);
+        files.put(name, CachedResponse.of(type, read(resource)));
     }
 
     private static String libraryVersion() {
@@ -99,22 +100,22 @@ final class ConsoleFiles {
     }
 
     /** True if the path belongs to the console. The root path does too, if a browser asks for it. */
-    static boolean serves(String path, Request request) {
+    static boolean handles(String path, Request request) {
         String accepts = request.headers().get(HttpHeaderNames.ACCEPT);
         return path.startsWith(ROOT)
                 || path.equals("/console")
                 || (path.equals("/") && accepts != null && accepts.contains("text/html"));
     }
 
-    Reply answer(String path, Request request) {
+    Reply serve(String path, Request request) {
         if (!path.startsWith(ROOT)) {
             return new Reply(302, "text/plain", "").with(HttpHeaderNames.LOCATION, ROOT);
         }
-        return Objects.requireNonNull(files.getOrDefault(path.substring(ROOT.length()), files.get(PAGE)))
-                .answer(request)
+        return Objects.requireNonNull(files.getOrDefault(path.substring(ROOT.length()), files.get(INDEX_PAGE)))
+                .toReply(request)
                 // A new version counts at once.
                 .with(HttpHeaderNames.CACHE_CONTROL, "no-cache")
-                .with(HttpHeaderNames.CONTENT_SECURITY_POLICY, POLICY)
+                .with(HttpHeaderNames.CONTENT_SECURITY_POLICY, SECURITY_POLICY)
                 .with("Referrer-Policy", "no-referrer");
     }
 }

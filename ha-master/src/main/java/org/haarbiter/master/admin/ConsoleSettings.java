@@ -6,8 +6,8 @@ import java.util.Locale;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import org.haarbiter.settings.Section;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
  * @param clusters the other clusters whose groups the first page shows too: the admin addresses of their masters, by name
  */
 public record ConsoleSettings(
-        boolean enabled, String address, SortedMap<String, String> links, SortedMap<String, List<Endpoint>> clusters) {
+        boolean enabled, String address, SortedMap<String, String> links, SortedMap<String, List<HostPort>> clusters) {
     /** A console without links. */
-    public static final ConsoleSettings USUAL = new ConsoleSettings(true, "", new TreeMap<>(), new TreeMap<>());
+    public static final ConsoleSettings DEFAULTS = new ConsoleSettings(true, "", new TreeMap<>(), new TreeMap<>());
 
     private static final Pattern ADDRESS =
             Pattern.compile("https?://(?:[A-Za-z0-9]+(?:[.-]+[A-Za-z0-9]+)*|\\[[0-9A-Fa-f:]+\\])(?::\\d{1,5})?");
@@ -36,16 +36,16 @@ public record ConsoleSettings(
     }
 
     /** Reads the section, and notes each mistake there. */
-    public static ConsoleSettings read(Section section) {
+    public static ConsoleSettings read(SettingsSection section) {
         TreeMap<String, String> links = new TreeMap<>(section.stringMap("links"));
         links.forEach((title, link) -> section.check(
                 LINK.matcher(link).matches(),
                 "links",
                 "'" + link + "' for " + title,
                 "must begin with http:// or https://, and may have {group}, {member} and {site} in it"));
-        TreeMap<String, List<Endpoint>> clusters = new TreeMap<>();
+        TreeMap<String, List<HostPort>> clusters = new TreeMap<>();
         section.sectionMap("clusters")
-                .forEach((name, cluster) -> clusters.put(name, cluster.endpoints("masters", 1, 15)));
+                .forEach((name, cluster) -> clusters.put(name, cluster.hostPorts("masters", 1, 15)));
         return new ConsoleSettings(
                 section.flag("enabled", true),
                 section.string(

@@ -11,11 +11,11 @@ import java.util.Locale;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
-import org.haarbiter.settings.OwnerOnlyFile;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,17 +28,17 @@ import org.slf4j.LoggerFactory;
  */
 public final class TokenFile {
     private static final Logger LOG = LoggerFactory.getLogger(TokenFile.class);
-    private static final long LOOK_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Pattern HASH = Pattern.compile("[0-9a-fA-F]{64}");
 
-    private record Token(Access.Caller owner, String hash) {}
+    private record Token(Authorizer.Caller owner, String hash) {}
 
     private final Path file;
     private final Ticker ticker;
     private String content;
     private List<Token> tokens;
     private @Nullable Problem problem;
-    private long lookedNanos;
+    private long lastPollNanos;
 
     /**
      * Reads the file.
@@ -50,17 +50,17 @@ public final class TokenFile {
         this.ticker = ticker;
         this.content = OwnerOnlyFile.read(file);
         this.tokens = parse(file, content);
-        this.lookedNanos = ticker.nanos();
+        this.lastPollNanos = ticker.nanos();
     }
 
     /** The token's owner; null if the token isn't known. Takes the same time for each token that isn't in the file. */
-    synchronized Access.@Nullable Caller owner(String token) {
-        look();
+    synchronized Authorizer.@Nullable Caller owner(String token) {
+        reloadIfChanged();
         byte[] hash = sha256(token);
-        Access.Caller owner = null;
-        for (Token known : tokens) {
-            if (MessageDigest.isEqual(HexFormat.of().parseHex(known.hash()), hash)) {
-                owner = known.owner();
+        Authorizer.Caller owner = null;
+        for (Token entry : tokens) {
+            if (MessageDigest.isEqual(HexFormat.of().parseHex(entry.hash()), hash)) {
+                owner = entry.owner();
             }
         }
         return owner;
@@ -68,28 +68,28 @@ public final class TokenFile {
 
     /** Why the file as it is now can't be used, without a subject; null while it can. */
     public synchronized @Nullable Problem problem() {
-        look();
+        reloadIfChanged();
         return problem;
     }
 
-    private void look() {
+    private void reloadIfChanged() {
         long now = ticker.nanos();
-        if (now - lookedNanos < LOOK_NANOS) {
+        if (now - lastPollNanos < POLL_NANOS) {
             return;
         }
-        lookedNanos = now;
+        lastPollNanos = now;
         Problem found = null;
         try {
-            String read = OwnerOnlyFile.read(file);
-            if (!read.equals(content)) {
-                tokens = parse(file, read);
-                content = read;
+            String newContent = OwnerOnlyFile.read(file);
+            if (!newContent.equals(content)) {
+                tokens = parse(file, newContent);
+                content = newContent;
                 LOG.info("access: {} has changed; {} tokens", file, tokens.size());
             }
         } catch (SettingsException e) {
             found = Problem.warning(
                     ProblemCode.TOKEN_FILE_INVALID,
-                    Problem.sentence("The token file cannot be used: " + e.getMessage())
+                    Problem.withPeriod("The token file cannot be used: " + e.getMessage())
                             + " The tokens that were read before stay valid.",
                     "Fix the file. It is reloaded without a restart.");
         }
@@ -101,32 +101,32 @@ public final class TokenFile {
 
     private static List<Token> parse(Path file, String content) {
         List<Token> tokens = new ArrayList<>();
-        List<String> mistakes = new ArrayList<>();
+        List<String> errors = new ArrayList<>();
         TreeSet<String> hashes = new TreeSet<>();
-        int number = 0;
+        int lineNumber = 0;
         for (String line : content.split("\n", -1)) {
-            number++;
+            lineNumber++;
             String text = line.strip();
             if (text.isEmpty() || text.startsWith("#")) {
                 continue;
             }
-            String[] words = text.split("\\s+", -1);
-            Role role = words.length == 3 ? Access.role(words[1]) : null;
+            String[] fields = text.split("\\s+", -1);
+            AccessRole role = fields.length == 3 ? Authorizer.parseRole(fields[1]) : null;
             // The line itself isn't repeated: somebody may have put a token into it.
             if (role == null
-                    || !Access.NAME.matcher(words[0]).matches()
-                    || !HASH.matcher(words[2]).matches()) {
-                mistakes.add(file + ":" + number
+                    || !Authorizer.NAME.matcher(fields[0]).matches()
+                    || !HASH.matcher(fields[2]).matches()) {
+                errors.add(file + ":" + lineNumber
                         + ": must be NAME ROLE SHA256, with a role of viewer, operator or admin, and the hash of the token in 64"
                         + " hexadecimal digits");
-            } else if (!hashes.add(words[2].toLowerCase(Locale.ROOT))) {
-                mistakes.add(file + ":" + number + ": the same token stands there twice (each must have one owner)");
+            } else if (!hashes.add(fields[2].toLowerCase(Locale.ROOT))) {
+                errors.add(file + ":" + lineNumber + ": the same token stands there twice (each must have one owner)");
             } else {
-                tokens.add(new Token(new Access.Caller(words[0], role), words[2]));
+                tokens.add(new Token(new Authorizer.Caller(fields[0], role), fields[2]));
             }
         }
-        if (!mistakes.isEmpty()) {
-            throw new SettingsException(mistakes, null);
+        if (!errors.isEmpty()) {
+            throw new SettingsException(errors, null);
         }
         return List.copyOf(tokens);
     }

@@ -8,36 +8,36 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.Function;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.DnsView;
-import org.haarbiter.admin.EndpointGroupView;
-import org.haarbiter.admin.EndpointsView;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.LogView;
-import org.haarbiter.admin.MasterView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.admin.NamesView;
-import org.haarbiter.admin.PauseView;
-import org.haarbiter.admin.PlanView;
-import org.haarbiter.admin.ReportView;
-import org.haarbiter.admin.SiteSummary;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.admin.WhyView;
-import org.haarbiter.dns.ServerReading;
-import org.haarbiter.dns.WantedNames;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MasterView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.PauseView;
+import org.haarbiter.common.api.PlanView;
+import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteSummary;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.rules.Advice;
-import org.haarbiter.master.core.rules.Outcome;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Pause;
-import org.haarbiter.master.core.state.RecordsByHand;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Severity;
+import org.haarbiter.master.core.state.StaticRecords;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,16 +50,17 @@ public final class Views {
     /** The fleet, with these lines of its groups. */
     public static StatusView status(
             Arbiter arbiter,
-            MasterFacts facts,
+            MasterInfo masterInfo,
             List<GroupSummary> groups,
             List<SiteSummary> sites,
             long nowNanos,
-            long wallMillis) {
-        List<Problem> problems = mastersProblems(facts);
-        problems.addAll(facts.fleetProblems());
+            long timestampMillis) {
+        List<Problem> problems = masterProblems(masterInfo);
+        problems.addAll(masterInfo.fleetProblems());
         problems.addAll(arbiter.fleetProblems());
         for (EndpointGroup group : arbiter.state().endpoints().values()) {
-            problems.addAll(new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).problems());
+            problems.addAll(
+                    new EndpointViewBuilder(arbiter, group, masterInfo.zone().sitesByRegion(), nowNanos).problems());
         }
         if (groups.isEmpty() && arbiter.state().endpoints().isEmpty()) {
             problems.add(Problem.warning(
@@ -69,18 +70,18 @@ public final class Views {
         }
         Pause pause = arbiter.state().fleetPause();
         if (pause != null) {
-            problems.add(paused("The whole fleet", pause, "--fleet"));
+            problems.add(pauseProblem("The whole fleet", pause, "--fleet"));
         }
-        problems.addAll(SiteReading.problems(arbiter));
+        problems.addAll(SiteViewBuilder.problems(arbiter));
         return new StatusView(
-                facts.cluster(),
-                facts.name(),
-                facts.leader(),
-                facts.term(),
-                facts.appliedIndex(),
-                facts.masters(),
-                pause(pause, "--fleet"),
-                wallMillis,
+                masterInfo.cluster(),
+                masterInfo.name(),
+                masterInfo.leader(),
+                masterInfo.term(),
+                masterInfo.appliedIndex(),
+                masterInfo.masters(),
+                pauseView(pause, "--fleet"),
+                timestampMillis,
                 groups,
                 sites,
                 worstFirst(problems));
@@ -91,10 +92,11 @@ public final class Views {
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
-    public static GroupView group(Arbiter arbiter, MasterFacts facts, String name, long nowNanos, long wallMillis)
+    public static GroupView group(
+            Arbiter arbiter, MasterInfo masterInfo, String name, long nowNanos, long timestampMillis)
             throws AdminException {
-        checkKnown(arbiter, name);
-        return new GroupReading(arbiter, facts, name, nowNanos, wallMillis).view();
+        requireGroup(arbiter, name);
+        return new GroupViewBuilder(arbiter, masterInfo, name, nowNanos, timestampMillis).toView();
     }
 
     /**
@@ -102,115 +104,117 @@ public final class Views {
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
-    public static WhyView why(Arbiter arbiter, MasterFacts facts, String name, long nowNanos, long wallMillis)
+    public static WhyView explain(
+            Arbiter arbiter, MasterInfo masterInfo, String name, long nowNanos, long timestampMillis)
             throws AdminException {
-        checkKnown(arbiter, name);
-        return new GroupReading(arbiter, facts, name, nowNanos, wallMillis).why();
+        requireGroup(arbiter, name);
+        return new GroupViewBuilder(arbiter, masterInfo, name, nowNanos, timestampMillis).explain();
     }
 
     /**
      * The plan of a switch of one group.
      *
-     * @param names gives the DNS names that are wanted for a group, or null if no names are kept
+     * @param desiredRecords gives the DNS names that are wanted for a group, or null if no names are kept
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
     public static PlanView plan(
             Arbiter arbiter,
-            MasterFacts facts,
+            MasterInfo masterInfo,
             AdminBackend.PlanQuery query,
-            Function<Group, @Nullable WantedNames> names,
+            Function<Group, @Nullable DesiredRecords> desiredRecords,
             long nowNanos,
-            long wallMillis)
+            long timestampMillis)
             throws AdminException {
-        checkKnown(arbiter, query.group());
-        return PlanReading.of(arbiter, facts, query, names, nowNanos, wallMillis);
+        requireGroup(arbiter, query.group());
+        return PlanViewBuilder.build(arbiter, masterInfo, query, desiredRecords, nowNanos, timestampMillis);
     }
 
     /**
      * The switch log. Needs no arbiter: the state is immutable, so any thread may call.
      *
-     * @param past the known part of the log, oldest first; the state's own entries or more
+     * @param history the known part of the log, oldest first; the state's own entries or more
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
-    public static LogView log(List<AuditEvent> past, ClusterState state, MasterFacts facts, AdminBackend.LogQuery query)
+    public static AuditLogView auditLog(
+            List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, AdminBackend.LogQuery query)
             throws AdminException {
-        return SwitchLog.of(past, state, facts, query);
+        return SwitchHistory.query(history, state, masterInfo, query);
     }
 
     /**
      * The newest switch by which another member of a group took over; null where there was none. Any thread may call.
      *
-     * @param past oldest first, as {@link #reported} leaves them or whole
+     * @param history oldest first, as {@link #stripEvidence} leaves them or whole
      */
-    public static WhyView.@Nullable Proof proved(
-            List<AuditEvent> past, ClusterState state, MasterFacts facts, String group) {
-        return SwitchLog.switches(past, state, facts, group).stream()
-                .filter(one -> one.outcome().equals("completed")
-                        && one.times().outage() != null
-                        && !one.from().isEmpty()
-                        && !one.from().equals(one.to()))
+    public static WhyView.@Nullable CompletedSwitch lastSuccessfulSwitch(
+            List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, String group) {
+        return SwitchHistory.switches(history, state, masterInfo, group).stream()
+                .filter(view -> view.outcome().equals("completed")
+                        && view.times().outage() != null
+                        && !view.from().isEmpty()
+                        && !view.from().equals(view.to()))
                 .reduce((earlier, last) -> last)
-                .map(one -> new WhyView.Proof(
-                        one.epoch(),
-                        one.kind(),
-                        one.from(),
-                        one.to(),
-                        one.origin().by(),
-                        one.times().startedWallMillis(),
-                        Objects.requireNonNull(one.times().outage()),
-                        one.origin().drill()))
+                .map(view -> new WhyView.CompletedSwitch(
+                        view.epoch(),
+                        view.kind(),
+                        view.from(),
+                        view.to(),
+                        view.origin().by(),
+                        view.times().startedWallMillis(),
+                        Objects.requireNonNull(view.times().outage()),
+                        view.origin().drill()))
                 .orElse(null);
     }
 
     /** The part of an entry that {@link #report} needs; null if it needs none. */
-    public static @Nullable AuditEvent reported(AuditEvent event) {
-        return Availability.needed(event);
+    public static @Nullable AuditEvent stripEvidence(AuditEvent event) {
+        return AvailabilityReport.stripEvidence(event);
     }
 
     /**
      * The availability report of the groups. Any thread may call.
      *
-     * @param past the events, oldest first, whole or as {@link #reported} leaves them; none is missing since {@code fromWallMillis}
+     * @param history the events, oldest first, whole or as {@link #stripEvidence} leaves them; none is missing since {@code fromMillis}
      * @param group null for all
      * @param site null for all
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
     public static ReportView report(
-            List<AuditEvent> past,
+            List<AuditEvent> history,
             ClusterState state,
-            MasterFacts facts,
+            MasterInfo masterInfo,
             @Nullable String group,
             @Nullable String site,
-            long fromWallMillis,
-            long wallMillis)
+            long fromMillis,
+            long timestampMillis)
             throws AdminException {
         if (group != null && state.group(group) == null) {
-            throw noGroup(group, state.groups().keySet());
+            throw groupNotFound(group, state.groups().keySet());
         }
         TreeSet<String> sites = new TreeSet<>();
-        state.groups().values().forEach(one -> one.members().values().forEach(member -> sites.add(member.site())));
+        state.groups().values().forEach(each -> each.members().values().forEach(member -> sites.add(member.site())));
         if (site != null && !sites.contains(site)) {
             throw AdminException.notFound("no site '" + site + "' (there are " + String.join(", ", sites) + ")");
         }
-        return Availability.of(past, state, facts, group, site, fromWallMillis, wallMillis);
+        return AvailabilityReport.of(history, state, masterInfo, group, site, fromMillis, timestampMillis);
     }
 
     /** The masters. */
-    public static MastersView masters(MasterFacts facts) {
+    public static MastersView masters(MasterInfo masterInfo) {
         return new MastersView(
-                facts.cluster(),
-                facts.name(),
-                facts.leader(),
-                facts.term(),
-                facts.appliedIndex(),
-                facts.masters(),
-                facts.dates(),
-                worstFirst(mastersProblems(facts)));
+                masterInfo.cluster(),
+                masterInfo.name(),
+                masterInfo.leader(),
+                masterInfo.term(),
+                masterInfo.appliedIndex(),
+                masterInfo.masters(),
+                masterInfo.dates(),
+                worstFirst(masterProblems(masterInfo)));
     }
 
     /** The answer to an act that was only judged. */
-    public static CommandResult judged(Outcome outcome) {
-        return new CommandResult(outcome.entry() != null, outcome.sentence(), 0, 0);
+    public static CommandResult dryRunResult(CommandOutcome outcome) {
+        return new CommandResult(outcome.entry() != null, outcome.message(), 0, 0);
     }
 
     /**
@@ -218,47 +222,48 @@ public final class Views {
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND} if the group is given, and is unknown
      */
-    public static ClusterState stateWithNames(Arbiter arbiter, @Nullable String only) throws AdminException {
-        if (only != null && !arbiter.state().endpoints().containsKey(only)) {
-            checkKnown(arbiter, only);
+    public static ClusterState stateForDns(Arbiter arbiter, @Nullable String groupFilter) throws AdminException {
+        if (groupFilter != null && !arbiter.state().endpoints().containsKey(groupFilter)) {
+            requireGroup(arbiter, groupFilter);
         }
         return arbiter.state();
     }
 
     /** The DNS names of all groups, or of one. Any thread may call. */
-    public static DnsView dns(ClusterState state, MasterFacts facts, @Nullable String only) {
+    public static DnsView dns(ClusterState state, MasterInfo masterInfo, @Nullable String groupFilter) {
         List<DnsView.GroupNames> groups = new ArrayList<>();
         for (Group group : state.groups().values()) {
-            if (only == null || group.name().equals(only)) {
-                groups.add(new DnsView.GroupNames(group.name(), GroupReading.names(group, facts)));
+            if (groupFilter == null || group.name().equals(groupFilter)) {
+                groups.add(new DnsView.GroupNames(group.name(), GroupViewBuilder.dnsView(group, masterInfo)));
             }
         }
-        TreeSet<String> ofEndpoints = new TreeSet<>(state.endpoints().keySet());
-        ofEndpoints.addAll(state.formerEndpoints().keySet());
-        for (String name : ofEndpoints) {
-            if (only == null || name.equals(only)) {
+        TreeSet<String> endpointGroups = new TreeSet<>(state.endpoints().keySet());
+        endpointGroups.addAll(state.removedEndpoints().keySet());
+        for (String name : endpointGroups) {
+            if (groupFilter == null || name.equals(groupFilter)) {
                 groups.add(new DnsView.GroupNames(
-                        name, Objects.requireNonNullElse(facts.zone().names().apply(name), NamesView.none())));
+                        name,
+                        Objects.requireNonNullElse(masterInfo.zone().dnsStatus().apply(name), DnsNamesView.none())));
             }
         }
         List<DnsView.Records> records = new ArrayList<>();
-        for (RecordsByHand set : only == null ? state.records().values() : List.<RecordsByHand>of()) {
+        for (StaticRecords set : groupFilter == null ? state.records().values() : List.<StaticRecords>of()) {
             records.add(new DnsView.Records(set.name(), set.type(), set.region(), set.ttlSeconds(), set.values()));
         }
         return new DnsView(
-                facts.zone().name(),
-                facts.zone().keptBy(),
-                facts.zone().provider(),
-                facts.zone().templates(),
+                masterInfo.zone().name(),
+                masterInfo.zone().providerLabel(),
+                masterInfo.zone().provider(),
+                masterInfo.zone().templates(),
                 groups,
                 records);
     }
 
     /** All groups of endpoints. */
-    public static EndpointsView endpoints(Arbiter arbiter, MasterFacts facts, long nowNanos) {
+    public static EndpointsView endpoints(Arbiter arbiter, MasterInfo masterInfo, long nowNanos) {
         List<EndpointGroupView> groups = new ArrayList<>();
         for (EndpointGroup group : arbiter.state().endpoints().values()) {
-            groups.add(new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).view());
+            groups.add(new EndpointViewBuilder(arbiter, group, masterInfo.zone().sitesByRegion(), nowNanos).build());
         }
         return new EndpointsView(groups);
     }
@@ -268,7 +273,7 @@ public final class Views {
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
-    public static EndpointGroupView endpointGroup(Arbiter arbiter, MasterFacts facts, String name, long nowNanos)
+    public static EndpointGroupView endpointGroup(Arbiter arbiter, MasterInfo masterInfo, String name, long nowNanos)
             throws AdminException {
         EndpointGroup group = arbiter.state().endpoints().get(name);
         if (group == null) {
@@ -276,46 +281,50 @@ public final class Views {
             throw AdminException.notFound("no group of endpoints '" + name + "' ("
                     + (known.isEmpty() ? "there is none" : "known: " + known) + ")");
         }
-        return new EndpointReading(arbiter, group, facts.zone().sitesByRegion(), nowNanos).view();
+        return new EndpointViewBuilder(arbiter, group, masterInfo.zone().sitesByRegion(), nowNanos).build();
     }
 
-    /** A group's names, from what the publisher last found; for {@link MasterFacts#names}. */
-    public static NamesView names(
-            WantedNames wanted, boolean served, String detail, List<ServerReading> readings, long readWallMillis) {
-        return new NamesView(
+    /** A group's names, from what the publisher last found; for {@link MasterInfo#names}. */
+    public static DnsNamesView dnsNames(
+            DesiredRecords desired,
+            boolean served,
+            String detail,
+            List<VerificationResult> results,
+            long verifiedAtMillis) {
+        return new DnsNamesView(
                 served ? "served" : "pending",
-                wanted.epoch(),
+                desired.epoch(),
                 0,
                 detail,
-                wanted.names().stream()
-                        .map(n -> new NamesView.Name(n.name(), n.addresses(), n.ttlSeconds(), ""))
+                desired.names().stream()
+                        .map(n -> new DnsNamesView.Name(n.name(), n.addresses(), n.ttlSeconds(), ""))
                         .toList(),
-                readings.stream()
-                        .map(r -> new NamesView.Server(
+                results.stream()
+                        .map(r -> new DnsNamesView.Server(
                                 r.server(),
-                                word(r.state()),
+                                label(r.state()),
                                 r.detail(),
                                 r.differences().stream()
-                                        .map(d -> new NamesView.Difference(d.name(), d.wanted(), d.served()))
+                                        .map(d -> new DnsNamesView.Difference(d.name(), d.desired(), d.served()))
                                         .toList(),
-                                readWallMillis))
+                                verifiedAtMillis))
                         .toList());
     }
 
-    private static void checkKnown(Arbiter arbiter, String name) throws AdminException {
-        if (!arbiter.knows(name)) {
-            throw noGroup(name, arbiter.groups());
+    private static void requireGroup(Arbiter arbiter, String name) throws AdminException {
+        if (!arbiter.isKnownGroup(name)) {
+            throw groupNotFound(name, arbiter.groups());
         }
     }
 
-    static AdminException noGroup(String name, Iterable<String> known) {
+    static AdminException groupNotFound(String name, Iterable<String> known) {
         String names = String.join(", ", known);
         return AdminException.notFound(
                 "no group '" + name + "' (" + (names.isEmpty() ? "none is known" : "known: " + names) + ")");
     }
 
     /** When a pause ends by itself, as a part of a sentence; empty where it doesn't. */
-    static String until(Pause pause) {
+    static String untilSuffix(Pause pause) {
         return pause.untilMillis() == 0
                 ? ""
                 : " until " + Instant.ofEpochMilli(pause.untilMillis()).truncatedTo(ChronoUnit.SECONDS);
@@ -324,38 +333,39 @@ public final class Views {
     /**
      * The problem of a pause, without a subject.
      *
-     * @param what the start of the message, such as {@code The site}
+     * @param subject the start of the message, such as {@code The site}
      * @param scope the arguments of {@code hactl resume}
      */
-    static Problem paused(String what, Pause pause, String scope) {
-        return Advice.run("To end the pause", "resume " + scope)
+    static Problem pauseProblem(String subject, Pause pause, String scope) {
+        return Remedy.run("To end the pause", "resume " + scope)
                 .problem(
                         ProblemCode.FAILOVER_PAUSED,
                         Severity.CRITICAL,
-                        Problem.sentence(what + " is paused by " + pause.by() + until(pause) + ": " + pause.reason()));
+                        Problem.withPeriod(subject + " is paused by " + pause.actor() + untilSuffix(pause) + ": "
+                                + pause.reason()));
     }
 
     static List<Problem> worstFirst(List<Problem> problems) {
         return problems.stream().sorted(Problem.WORST_FIRST).toList();
     }
 
-    static @Nullable PauseView pause(@Nullable Pause pause, String scope) {
+    static @Nullable PauseView pauseView(@Nullable Pause pause, String scope) {
         return pause == null
                 ? null
-                : new PauseView(pause.by(), pause.reason(), pause.wallMillis(), pause.untilMillis(), scope);
+                : new PauseView(pause.actor(), pause.reason(), pause.timestampMillis(), pause.untilMillis(), scope);
     }
 
-    static String word(Enum<?> constant) {
+    static String label(Enum<?> constant) {
         return constant.name().toLowerCase(Locale.ROOT);
     }
 
-    private static List<Problem> mastersProblems(MasterFacts facts) {
+    private static List<Problem> masterProblems(MasterInfo masterInfo) {
         List<Problem> problems = new ArrayList<>();
-        int voters = facts.masters().size();
-        List<MasterView> unreachable = facts.masters().stream()
+        int voters = masterInfo.masters().size();
+        List<MasterView> unreachable = masterInfo.masters().stream()
                 .filter(m -> m.state().equals("unreachable"))
                 .toList();
-        if (facts.leader().isEmpty()) {
+        if (masterInfo.leader().isEmpty()) {
             problems.add(Problem.critical(
                     ProblemCode.NO_LEADER,
                     "There is no leader, so no switch can happen and nothing can be changed.",
@@ -364,15 +374,15 @@ public final class Views {
         }
         for (MasterView master : unreachable) {
             int spare = voters - unreachable.size() - majority(voters);
-            String message = "The master at " + master.raft() + " is unreachable from " + facts.name() + "."
+            String message = "The master at " + master.raft() + " is unreachable from " + masterInfo.name() + "."
                     + (spare < 0 ? "" : " " + spare + " more may be lost before switches stop.");
-            String start = "Start it, or check its log and the network.";
-            Advice advice = facts.leader().isEmpty()
-                    ? new Advice(start, "")
-                    : Advice.run("To remove it permanently", "master remove " + master.name())
-                            .after(start);
-            problems.add(advice.problem(ProblemCode.MASTER_UNREACHABLE, Severity.WARNING, message)
-                    .about(master.name()));
+            String firstRemedy = "Start it, or check its log and the network.";
+            Remedy remedy = masterInfo.leader().isEmpty()
+                    ? new Remedy(firstRemedy, "")
+                    : Remedy.run("To remove it permanently", "master remove " + master.name())
+                            .precededBy(firstRemedy);
+            problems.add(remedy.problem(ProblemCode.MASTER_UNREACHABLE, Severity.WARNING, message)
+                    .withSubject(master.name()));
         }
         if (voters > 0 && voters % 2 == 0) {
             problems.add(Problem.info(

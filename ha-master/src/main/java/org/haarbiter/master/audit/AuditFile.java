@@ -15,11 +15,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
-import org.haarbiter.settings.OwnerOnlyFile;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,14 +35,14 @@ public final class AuditFile implements AutoCloseable {
     private static final long RETRY_MILLIS = 5_000;
 
     /** The file's permissions keep other users out: the file says who did what, and where everything is. */
-    private static final FileAttribute<Set<PosixFilePermission>> NOT_FOR_OTHERS =
+    private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r-----"));
 
     private final Path file;
     private final StateCodec codec;
     private final Thread thread;
     private final Object lock = new Object();
-    private @Nullable List<AuditEvent> newest;
+    private @Nullable List<AuditEvent> pending;
     private boolean closed;
     private long lastIndex;
     private volatile @Nullable Problem problem;
@@ -58,7 +58,7 @@ public final class AuditFile implements AutoCloseable {
         long last = lastIndexIn(file, codec);
         Path rotated = file.resolveSibling(file.getFileName() + ".1");
         this.lastIndex = last == 0 && Files.exists(rotated) ? lastIndexIn(rotated, codec) : last;
-        Stream.of(file, rotated).filter(Files::exists).forEach(OwnerOnlyFile::closeToOthers);
+        Stream.of(file, rotated).filter(Files::exists).forEach(OwnerOnlyFile::removeWorldAccess);
         this.thread = new Thread(this::run, "audit-file");
         thread.setDaemon(true);
         thread.start();
@@ -67,7 +67,7 @@ public final class AuditFile implements AutoCloseable {
     /** Hands the newest events to the writer, oldest first, as the state has them. Does not block. */
     public void offer(List<AuditEvent> events) {
         synchronized (lock) {
-            newest = events;
+            pending = events;
             lock.notifyAll();
         }
     }
@@ -82,19 +82,19 @@ public final class AuditFile implements AutoCloseable {
             while (true) {
                 List<AuditEvent> events;
                 synchronized (lock) {
-                    while (newest == null && !closed) {
+                    while (pending == null && !closed) {
                         lock.wait();
                     }
-                    if (newest == null) {
+                    if (pending == null) {
                         return;
                     }
-                    events = newest;
-                    newest = null;
+                    events = pending;
+                    pending = null;
                 }
                 if (!append(events)) {
                     synchronized (lock) {
-                        if (newest == null) {
-                            newest = events;
+                        if (pending == null) {
+                            pending = events;
                         }
                         if (closed) {
                             return;
@@ -109,19 +109,19 @@ public final class AuditFile implements AutoCloseable {
     }
 
     private boolean append(List<AuditEvent> events) {
-        List<AuditEvent> fresh = new ArrayList<>();
+        List<AuditEvent> newEvents = new ArrayList<>();
         for (AuditEvent event : events) {
             if (event.index() > lastIndex) {
-                fresh.add(event);
+                newEvents.add(event);
             }
         }
-        if (fresh.isEmpty()) {
+        if (newEvents.isEmpty()) {
             return true;
         }
         StringBuilder lines = new StringBuilder();
-        fresh.forEach(event -> lines.append(codec.line(event)).append('\n'));
+        newEvents.forEach(event -> lines.append(codec.line(event)).append('\n'));
         try (FileChannel channel =
-                FileChannel.open(file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), NOT_FOR_OTHERS)) {
+                FileChannel.open(file, Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE), FILE_PERMISSIONS)) {
             long end = channel.size();
             ByteBuffer bytes = ByteBuffer.wrap(lines.toString().getBytes(StandardCharsets.UTF_8));
             try {
@@ -135,7 +135,7 @@ public final class AuditFile implements AutoCloseable {
                 channel.truncate(end);
                 throw e;
             }
-            lastIndex = fresh.get(fresh.size() - 1).index();
+            lastIndex = newEvents.get(newEvents.size() - 1).index();
             problem = null;
             return true;
         } catch (IOException e) {
@@ -152,7 +152,7 @@ public final class AuditFile implements AutoCloseable {
     private static long lastIndexIn(Path file, StateCodec codec) throws IOException {
         if (!Files.exists(file)) {
             Files.createDirectories(file.toAbsolutePath().getParent());
-            Files.createFile(file, NOT_FOR_OTHERS);
+            Files.createFile(file, FILE_PERMISSIONS);
             return 0;
         }
         try (RandomAccessFile in = new RandomAccessFile(file.toFile(), "r")) {

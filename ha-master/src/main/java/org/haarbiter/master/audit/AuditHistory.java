@@ -38,10 +38,10 @@ public final class AuditHistory {
     private final StateCodec codec;
 
     /** A group's entries up to a log index. */
-    private record OfGroup(List<AuditEvent> events, long index) {}
+    private record GroupEvents(List<AuditEvent> events, long index) {}
 
     /** The groups that were asked for last, the newest last. An open page asks for its group every few seconds. */
-    private final LinkedHashMap<String, OfGroup> asked = new LinkedHashMap<>();
+    private final LinkedHashMap<String, GroupEvents> cache = new LinkedHashMap<>();
 
     /**
      * Creates a reader of the switch log's files.
@@ -57,11 +57,11 @@ public final class AuditHistory {
      * A part of the switch log.
      *
      * @param events the events, oldest first
-     * @param fromWallMillis the time since which no event is missing
+     * @param fromMillis the time since which no event is missing
      */
-    public record Past(List<AuditEvent> events, long fromWallMillis) {
+    public record Range(List<AuditEvent> events, long fromMillis) {
         /** Copies the list. */
-        public Past {
+        public Range {
             events = List.copyOf(events);
         }
     }
@@ -69,126 +69,128 @@ public final class AuditHistory {
     /**
      * The wanted entries since the given time.
      *
-     * @param kept gives the part of an entry to keep, or null to drop the entry
-     * @param most the maximum number of entries to keep that are older than the state's; the newest are kept
+     * @param filter gives the part of an entry to keep, or null to drop the entry
+     * @param maxEvents the maximum number of entries to keep that are older than the state's; the newest are kept
      * @throws IOException if a file can't be read
      */
-    public synchronized Past since(
-            long wallMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> kept, int most)
+    public synchronized Range readSince(
+            long sinceMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> filter, int maxEvents)
             throws IOException {
-        List<AuditEvent> recent = state.recent();
-        long oldest = recent.isEmpty() ? Long.MAX_VALUE : recent.get(0).wallMillis();
+        List<AuditEvent> recent = state.recentEvents();
+        long oldestMillis = recent.isEmpty() ? Long.MAX_VALUE : recent.get(0).wallMillis();
         ArrayDeque<AuditEvent> older = new ArrayDeque<>();
         // While it isn't full it has everything that ever happened.
-        if (recent.size() >= ClusterState.RECENT_LIMIT && oldest > wallMillis) {
-            long last = recent.get(0).index();
+        if (recent.size() >= ClusterState.MAX_RECENT_EVENTS && oldestMillis > sinceMillis) {
+            long firstRecentIndex = recent.get(0).index();
             boolean dropped = false;
-            for (Path part : files()) {
-                if (!Files.exists(part) || Files.getLastModifiedTime(part).toMillis() < wallMillis) {
+            for (Path segment : files()) {
+                if (!Files.exists(segment) || Files.getLastModifiedTime(segment).toMillis() < sinceMillis) {
                     continue;
                 }
-                try (BufferedReader lines = open(part)) {
+                try (BufferedReader lines = open(segment)) {
                     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
-                        AuditEvent event = event(part, line);
-                        if (event == null || event.index() >= last) {
+                        AuditEvent event = parseLine(segment, line);
+                        if (event == null || event.index() >= firstRecentIndex) {
                             continue;
                         }
                         if (!dropped) {
-                            oldest = Math.min(oldest, event.wallMillis());
+                            oldestMillis = Math.min(oldestMillis, event.wallMillis());
                         }
-                        AuditEvent wanted = event.wallMillis() < wallMillis ? null : kept.apply(event);
-                        if (wanted != null) {
-                            older.add(wanted);
-                            if (older.size() > most) {
+                        AuditEvent retained = event.wallMillis() < sinceMillis ? null : filter.apply(event);
+                        if (retained != null) {
+                            older.add(retained);
+                            if (older.size() > maxEvents) {
                                 older.remove();
                                 dropped = true;
-                                oldest = older.getFirst().wallMillis();
+                                oldestMillis = older.getFirst().wallMillis();
                             }
                         }
                     }
                 } catch (NoSuchFileException e) {
-                    LOG.debug("{} was rotated while it was to be read", part);
+                    LOG.debug("{} was rotated while it was to be read", segment);
                 }
             }
         }
         List<AuditEvent> events = new ArrayList<>(older);
         for (AuditEvent event : recent) {
-            AuditEvent wanted = event.wallMillis() < wallMillis ? null : kept.apply(event);
-            if (wanted != null) {
-                events.add(wanted);
+            AuditEvent retained = event.wallMillis() < sinceMillis ? null : filter.apply(event);
+            if (retained != null) {
+                events.add(retained);
             }
         }
-        return new Past(events, Math.max(wallMillis, oldest == Long.MAX_VALUE ? 0 : oldest));
+        return new Range(events, Math.max(sinceMillis, oldestMillis == Long.MAX_VALUE ? 0 : oldestMillis));
     }
 
     /**
      * All entries of one group, oldest first. The files are read only if the state doesn't reach back to the last call for this group.
      *
-     * @param most the maximum number of entries that are older than the state's, and of entries that are kept for the next calls
+     * @param maxEvents the maximum number of entries that are older than the state's, and of entries that are kept for the next calls
      * @throws IOException if a file can't be read
      */
-    public synchronized List<AuditEvent> of(String group, ClusterState state, int most) throws IOException {
-        List<AuditEvent> recent = state.recent();
+    public synchronized List<AuditEvent> readGroup(String group, ClusterState state, int maxEvents) throws IOException {
+        List<AuditEvent> recent = state.recentEvents();
         if (recent.isEmpty()) {
             return List.of();
         }
-        long newest = recent.get(recent.size() - 1).index();
-        OfGroup before = asked.remove(group);
+        long newestIndex = recent.get(recent.size() - 1).index();
+        GroupEvents cached = cache.remove(group);
         List<AuditEvent> events;
-        if (before != null && before.index() >= recent.get(0).index()) {
+        if (cached != null && cached.index() >= recent.get(0).index()) {
             events = Stream.concat(
-                            before.events().stream(),
+                            cached.events().stream(),
                             recent.stream()
-                                    .filter(event -> event.index() > before.index()
+                                    .filter(event -> event.index() > cached.index()
                                             && event.group().equals(group)))
                     .toList();
-            newest = Math.max(newest, before.index());
+            newestIndex = Math.max(newestIndex, cached.index());
         } else {
-            events = since(0, state, event -> event.group().equals(group) ? event : null, most)
+            events = readSince(0, state, event -> event.group().equals(group) ? event : null, maxEvents)
                     .events();
         }
-        asked.put(group, new OfGroup(events, newest));
-        int kept =
-                asked.values().stream().mapToInt(one -> one.events().size() + 1).sum();
-        for (Iterator<OfGroup> oldest = asked.values().iterator(); kept > most; oldest.remove()) {
-            kept -= oldest.next().events().size() + 1;
+        cache.put(group, new GroupEvents(events, newestIndex));
+        int cachedCount = cache.values().stream()
+                .mapToInt(entry -> entry.events().size() + 1)
+                .sum();
+        for (Iterator<GroupEvents> oldest = cache.values().iterator(); cachedCount > maxEvents; oldest.remove()) {
+            cachedCount -= oldest.next().events().size() + 1;
         }
         return events;
     }
 
-    private @Nullable AuditEvent event(Path part, String line) {
+    private @Nullable AuditEvent parseLine(Path segment, String line) {
         if (line.isBlank()) {
             return null;
         }
         try {
             return codec.line(line);
         } catch (IOException e) {
-            LOG.debug("{}: a line that can't be read is passed over: {}", part, e.getMessage());
+            LOG.debug("{}: a line that can't be read is passed over: {}", segment, e.getMessage());
             return null;
         }
     }
 
-    private static BufferedReader open(Path part) throws IOException {
-        InputStream in = Files.newInputStream(part);
-        boolean packed = part.toString().endsWith(".gz");
-        return new BufferedReader(new InputStreamReader(packed ? new GZIPInputStream(in) : in, StandardCharsets.UTF_8));
+    private static BufferedReader open(Path segment) throws IOException {
+        InputStream in = Files.newInputStream(segment);
+        boolean gzipped = segment.toString().endsWith(".gz");
+        return new BufferedReader(
+                new InputStreamReader(gzipped ? new GZIPInputStream(in) : in, StandardCharsets.UTF_8));
     }
 
     /** The log's files, the oldest first. */
     private List<Path> files() throws IOException {
-        Path name = file.toAbsolutePath();
-        Pattern rotated = Pattern.compile(Pattern.quote(name.getFileName() + ".") + "([0-9]{1,6})(\\.gz)?");
-        record Numbered(Path path, int number) {}
-        List<Numbered> parts = new ArrayList<>(List.of(new Numbered(name, 0)));
-        try (Stream<Path> beside = Files.list(name.resolveSibling("."))) {
-            beside.forEach(path -> {
+        Path current = file.toAbsolutePath();
+        Pattern rotated = Pattern.compile(Pattern.quote(current.getFileName() + ".") + "([0-9]{1,6})(\\.gz)?");
+        record Segment(Path path, int number) {}
+        List<Segment> segments = new ArrayList<>(List.of(new Segment(current, 0)));
+        try (Stream<Path> siblings = Files.list(current.resolveSibling("."))) {
+            siblings.forEach(path -> {
                 Matcher matcher = rotated.matcher(path.getFileName().toString());
                 if (matcher.matches()) {
-                    parts.add(new Numbered(path, Integer.parseInt(matcher.group(1))));
+                    segments.add(new Segment(path, Integer.parseInt(matcher.group(1))));
                 }
             });
         }
-        parts.sort(Comparator.comparingInt(Numbered::number).reversed());
-        return parts.stream().map(Numbered::path).toList();
+        segments.sort(Comparator.comparingInt(Segment::number).reversed());
+        return segments.stream().map(Segment::path).toList();
     }
 }

@@ -1,40 +1,42 @@
 package org.haarbiter.master.codec;
 
 import java.util.TreeMap;
-import org.haarbiter.master.core.hearing.EndpointReport;
-import org.haarbiter.wire.EndpointFindingMessage;
-import org.haarbiter.wire.EndpointGroupMessage;
-import org.haarbiter.wire.EndpointsAnswer;
+import org.haarbiter.common.protocol.EndpointFindingMessage;
+import org.haarbiter.common.protocol.EndpointGroupMessage;
+import org.haarbiter.common.protocol.EndpointsAnswer;
+import org.haarbiter.master.core.observed.EndpointReport;
 
 /** The wire format of a master's report on endpoints to the leader. */
 public final class EndpointReportCodec {
     private EndpointReportCodec() {}
 
     /** The answer to a leader. */
-    public static EndpointsAnswer answer(EndpointReport report) {
-        EndpointsAnswer.Builder answer = EndpointsAnswer.newBuilder();
+    public static EndpointsAnswer toResponse(EndpointReport report) {
+        EndpointsAnswer.Builder response = EndpointsAnswer.newBuilder();
         report.groups().forEach((name, group) -> {
             EndpointGroupMessage.Builder message =
                     EndpointGroupMessage.newBuilder().setGroup(name).setSetIndex(group.setIndex());
-            group.found()
+            group.findings()
                     .forEach((endpoint, finding) -> message.addFound(EndpointFindingMessage.newBuilder()
                             .setEndpoint(endpoint)
                             .setHealthy(finding.healthy())
                             .setDetail(finding.detail())));
-            answer.addGroups(message);
+            response.addGroups(message);
         });
-        return answer.build();
+        return response.build();
     }
 
     /** The report that the answer contains. */
-    public static EndpointReport report(EndpointsAnswer answer) {
-        TreeMap<String, EndpointReport.OfGroup> groups = new TreeMap<>();
-        for (EndpointGroupMessage group : answer.getGroupsList()) {
-            TreeMap<String, EndpointReport.Finding> found = new TreeMap<>();
+    public static EndpointReport fromResponse(EndpointsAnswer response) {
+        TreeMap<String, EndpointReport.GroupFindings> groups = new TreeMap<>();
+        for (EndpointGroupMessage group : response.getGroupsList()) {
+            TreeMap<String, EndpointReport.CheckResult> findings = new TreeMap<>();
             for (EndpointFindingMessage finding : group.getFoundList()) {
-                found.put(finding.getEndpoint(), new EndpointReport.Finding(finding.getHealthy(), finding.getDetail()));
+                findings.put(
+                        finding.getEndpoint(),
+                        new EndpointReport.CheckResult(finding.getHealthy(), finding.getDetail()));
             }
-            groups.put(group.getGroup(), new EndpointReport.OfGroup(group.getSetIndex(), found));
+            groups.put(group.getGroup(), new EndpointReport.GroupFindings(group.getSetIndex(), findings));
         }
         return new EndpointReport(groups);
     }

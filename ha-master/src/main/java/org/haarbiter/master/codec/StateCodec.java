@@ -13,7 +13,7 @@ import java.util.Arrays;
 import java.util.Map;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Entry;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Phase;
 
 /**
@@ -23,7 +23,7 @@ import org.haarbiter.master.core.state.Phase;
 public final class StateCodec {
 
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
-    private interface Kind {}
+    private interface KindMixin {}
 
     private static final Map<String, Class<? extends Phase>> PHASES = Map.of(
             "steady", Phase.Steady.class,
@@ -33,20 +33,20 @@ public final class StateCodec {
             "draining", Phase.Draining.class,
             "promoting", Phase.Promoting.class);
 
-    private final ObjectMapper json;
+    private final ObjectMapper mapper;
 
     /** Creates a codec that is ready to use. */
     public StateCodec() {
-        json = JsonMapper.builder()
+        mapper = JsonMapper.builder()
                 .enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
                 .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
-                .addMixIn(Entry.class, Kind.class)
-                .addMixIn(Phase.class, Kind.class)
+                .addMixIn(LogEntry.class, KindMixin.class)
+                .addMixIn(Phase.class, KindMixin.class)
                 .build();
-        registerEntries(Entry.class);
-        PHASES.forEach((name, type) -> json.registerSubtypes(new NamedType(type, name)));
+        registerEntries(LogEntry.class);
+        PHASES.forEach((name, type) -> mapper.registerSubtypes(new NamedType(type, name)));
     }
 
     private void registerEntries(Class<?> type) {
@@ -54,16 +54,16 @@ public final class StateCodec {
             Arrays.stream(type.getPermittedSubclasses()).forEach(this::registerEntries);
             return;
         }
-        Entry.Kind kind = type.getAnnotation(Entry.Kind.class);
+        LogEntry.Kind kind = type.getAnnotation(LogEntry.Kind.class);
         if (kind == null) {
             throw new IllegalStateException(type + " has no name in the log (must have an @Entry.Kind)");
         }
-        json.registerSubtypes(new NamedType(type, kind.value()));
+        mapper.registerSubtypes(new NamedType(type, kind.value()));
     }
 
     /** An entry for the log. */
-    public byte[] entry(Entry entry) {
-        return write(json.writerFor(Entry.class), entry);
+    public byte[] entry(LogEntry entry) {
+        return write(mapper.writerFor(LogEntry.class), entry);
     }
 
     /**
@@ -71,13 +71,13 @@ public final class StateCodec {
      *
      * @throws IOException where the bytes aren't an entry that this version knows; the node must stop
      */
-    public Entry entry(byte[] bytes) throws IOException {
-        return json.readValue(bytes, Entry.class);
+    public LogEntry entry(byte[] bytes) throws IOException {
+        return mapper.readValue(bytes, LogEntry.class);
     }
 
     /** The whole state. */
     public byte[] state(ClusterState state) {
-        return write(json.writer(), state);
+        return write(mapper.writer(), state);
     }
 
     /**
@@ -86,12 +86,12 @@ public final class StateCodec {
      * @throws IOException where the bytes aren't a state that this version knows; the node must stop
      */
     public ClusterState state(byte[] bytes) throws IOException {
-        return json.readValue(bytes, ClusterState.class);
+        return mapper.readValue(bytes, ClusterState.class);
     }
 
     /** One line of the switch log, without a line end. */
     public String line(AuditEvent event) {
-        return new String(write(json.writer(), event), StandardCharsets.UTF_8);
+        return new String(write(mapper.writer(), event), StandardCharsets.UTF_8);
     }
 
     /**
@@ -100,7 +100,7 @@ public final class StateCodec {
      * @throws IOException if the text isn't such a line
      */
     public AuditEvent line(String line) throws IOException {
-        return json.readValue(line, AuditEvent.class);
+        return mapper.readValue(line, AuditEvent.class);
     }
 
     private static byte[] write(com.fasterxml.jackson.databind.ObjectWriter writer, Object value) {

@@ -6,36 +6,36 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import org.haarbiter.master.core.acts.AddressCommands;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.acts.Commands;
-import org.haarbiter.master.core.acts.Plan;
-import org.haarbiter.master.core.hearing.Around;
-import org.haarbiter.master.core.hearing.EndpointReport;
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.Moves;
-import org.haarbiter.master.core.hearing.Turns;
-import org.haarbiter.master.core.hearing.View;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.core.commands.AddressCommands;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.CommandValidator;
+import org.haarbiter.master.core.commands.SwitchPlan;
+import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.observed.FleetContext;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.SwitchActivity;
+import org.haarbiter.master.core.observed.SwitchLimiter;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
-import org.haarbiter.master.core.rules.Outcome;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.master.core.state.Serving;
+import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
-import org.haarbiter.master.core.state.Switches;
-import org.haarbiter.master.core.state.TakenNames;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,23 +44,23 @@ import org.jspecify.annotations.Nullable;
  * comes in as monotonic nanoseconds of this master.
  */
 public final class Arbiter {
-    private final Limits limits;
-    private final Memories memories;
-    private final Listening listening;
-    private final FleetWatch fleet;
-    private final Turns turns;
-    private final GroupFaults faults;
+    private final Timeouts timeouts;
+    private final GroupTrackers trackers;
+    private final LivenessTracker liveness;
+    private final FleetController fleet;
+    private final SwitchLimiter switchLimiter;
+    private final GroupErrorIsolation errorIsolation;
     private ClusterState state = ClusterState.empty();
-    private long servingNanos = Long.MIN_VALUE;
+    private long servingCheckedNanos = Long.MIN_VALUE;
 
     /** Creates an arbiter that knows nothing yet. */
-    public Arbiter(Limits limits, Masters masters, long nowNanos) {
-        this.limits = limits;
-        this.memories = new Memories(limits);
-        this.faults = new GroupFaults(memories);
-        this.listening = new Listening(limits, masters, memories, nowNanos);
-        this.fleet = new FleetWatch(limits, masters);
-        this.turns = new Turns(limits);
+    public Arbiter(Timeouts timeouts, Masters masters, long nowNanos) {
+        this.timeouts = timeouts;
+        this.trackers = new GroupTrackers(timeouts);
+        this.errorIsolation = new GroupErrorIsolation(trackers);
+        this.liveness = new LivenessTracker(timeouts, masters, trackers, nowNanos);
+        this.fleet = new FleetController(timeouts, masters);
+        this.switchLimiter = new SwitchLimiter(timeouts);
     }
 
     // The log, and who leads.
@@ -70,71 +70,71 @@ public final class Arbiter {
         return state;
     }
 
-    /** True between {@link #leaderStarted} and {@link #leaderStopped}. */
-    public boolean leading() {
-        return listening.leading();
+    /** True between {@link #onLeaderStarted} and {@link #onLeaderStopped}. */
+    public boolean isLeader() {
+        return liveness.isLeader();
     }
 
     /** The term in which this master leads or last led. */
     public long term() {
-        return listening.leadership().term();
+        return liveness.leadership().term();
     }
 
     /** Tells the arbiter that this master leads from now on. Every lease is taken to have been renewed at this very moment. */
-    public void leaderStarted(long newTerm, long nowNanos) {
-        listening.leaderStarted(newTerm, nowNanos);
-        fleet.leaderStarted();
-        for (GroupMemory memory : memories.all()) {
-            if (memory.pending() != null) {
+    public void onLeaderStarted(long newTerm, long nowNanos) {
+        liveness.onLeaderStarted(newTerm, nowNanos);
+        fleet.onLeaderStarted();
+        for (GroupTracker tracker : trackers.all()) {
+            if (tracker.pending() != null) {
                 // It led before, and never heard what became of that.
-                proposalEnded(memory.name());
+                onProposalEnded(tracker.name());
             }
-            memory.leaderStarted();
+            tracker.onLeaderStarted();
         }
     }
 
     /** Tells the arbiter that this master no longer leads. */
-    public void leaderStopped() {
-        listening.leaderStopped();
+    public void onLeaderStopped() {
+        liveness.onLeaderStopped();
         // A switch that it proposed may never begin; where one does, the log says so.
         for (Group group : state.groups().values()) {
             if (group.phase() instanceof Phase.Steady) {
-                turns.ended(group.name());
+                switchLimiter.onSwitchEnded(group.name());
             }
         }
     }
 
     /** Takes the new state after the log has advanced. */
-    public void applied(ClusterState newState, long nowNanos) {
+    public void onApplied(ClusterState newState, long nowNanos) {
         ClusterState before = state;
         state = newState;
-        listening.applied(newState);
+        liveness.onApplied(newState);
         if (newState.groups().size() < before.groups().size()
-                || !newState.formerGroups().equals(before.formerGroups())) {
+                || !newState.tombstones().equals(before.tombstones())) {
             for (String name : before.groups().keySet()) {
                 if (newState.group(name) == null) {
-                    memories.remove(name);
-                    turns.ended(name);
+                    trackers.remove(name);
+                    switchLimiter.onSwitchEnded(name);
                 }
             }
         }
-        if (newState.ordersDifferFrom(before)) {
-            memories.all().forEach(memory -> memory.attention().news());
+        if (newState.overridesDifferFrom(before)) {
+            trackers.all().forEach(tracker -> tracker.backoff().reset());
         }
         for (Group group : newState.changedSince(before)) {
-            if (memories.of(group.name()).applied(group, nowNanos)) {
-                phaseChanged(group, nowNanos);
+            if (trackers.getOrCreate(group.name()).onApplied(group, nowNanos)) {
+                onPhaseChanged(group, nowNanos);
             }
         }
     }
 
-    private void phaseChanged(Group group, long nowNanos) {
+    private void onPhaseChanged(Group group, long nowNanos) {
         if (group.phase() instanceof Phase.Sealing) {
-            turns.began(group, nowNanos);
+            switchLimiter.onFailoverStarted(group, nowNanos);
         } else if (group.phase() instanceof Phase.Steady) {
-            turns.ended(group.name());
+            switchLimiter.onSwitchEnded(group.name());
         } else if (!(group.phase() instanceof Phase.Promoting)) {
-            turns.planned(group.name());
+            switchLimiter.onSwitchoverStarted(group.name());
         }
     }
 
@@ -145,25 +145,25 @@ public final class Arbiter {
      *
      * @return the reason why the heartbeat is rejected; null if it is accepted
      */
-    public @Nullable Problem heard(Heartbeat heartbeat, long arrivedNanos) {
-        Sighting sighting = heartbeat.sighting();
-        GroupMemory memory = memories.of(sighting.group());
-        Group group = memory.group();
+    public @Nullable Problem recordHeartbeat(Heartbeat heartbeat, long arrivedNanos) {
+        MemberReport report = heartbeat.report();
+        GroupTracker tracker = trackers.getOrCreate(report.group());
+        Group group = tracker.group();
         // Its positions could be compared with nobody's. Before the adoption that is told there.
-        return group == null || group.positionKind() == sighting.positionKind()
-                ? memory.heard(heartbeat, arrivedNanos, listening.sinceNanos())
+        return group == null || group.positionKind() == report.positionKind()
+                ? tracker.recordHeartbeat(heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
                                 ProblemCode.ENGINE_MISMATCH,
-                                "The member's engine is " + sighting.engine() + ", but that of group " + group.name()
+                                "The member's engine is " + report.engine() + ", but that of group " + group.name()
                                         + " is " + group.engine() + ".",
                                 "Correct 'group' or 'engine' in its agent's settings.")
-                        .about(sighting.member());
+                        .withSubject(report.member());
     }
 
-    /** True if a heartbeat that was {@linkplain #heard recorded} comes from the agent process whose reports count. No other is answered. */
+    /** True if a heartbeat that was {@linkplain #recordHeartbeat recorded} comes from the agent process whose reports count. No other is answered. */
     public boolean accepts(Heartbeat heartbeat) {
-        GroupMemory memory = memories.get(heartbeat.sighting().group());
-        return memory != null && memory.accepts(heartbeat);
+        GroupTracker tracker = trackers.get(heartbeat.report().group());
+        return tracker != null && tracker.accepts(heartbeat);
     }
 
     /**
@@ -171,223 +171,230 @@ public final class Arbiter {
      *
      * @param group a group of databases or of endpoints
      * @param epoch the epoch; for a group of endpoints, the log index since which the names are wanted
-     * @param gone names that must not exist, and don't
+     * @param removedNames names that must not exist, and don't
      */
-    public void namesServed(String group, long epoch, SortedSet<String> gone, long nowNanos) {
-        if (!fleet.namesServed(state, group, epoch, gone)) {
-            memories.of(group).namesServed(epoch, gone, nowNanos);
+    public void onDnsVerified(String group, long epoch, SortedSet<String> removedNames, long nowNanos) {
+        if (!fleet.onDnsVerified(state, group, epoch, removedNames)) {
+            trackers.getOrCreate(group).onDnsVerified(epoch, removedNames, nowNanos);
         }
     }
 
     /**
      * Records that the hook before a switch has ended.
      *
-     * @param begunIndex the index of the log entry that began the switch or its preparation; a call for an earlier switch is ignored
+     * @param startIndex the index of the log entry that began the switch or its preparation; a call for an earlier switch is ignored
      * @param veto the reason why a planned switch must not go on; empty if it may
      */
-    public void hookEnded(String group, long begunIndex, String veto) {
-        GroupMemory memory = memories.get(group);
-        Group known = state.group(group);
-        Switches.Switch now = known == null ? null : known.switches().underWay();
-        if (memory != null && now != null && now.hookBeforeDue() && now.index() == begunIndex) {
-            memory.hookEnded(veto);
+    public void onHookFinished(String group, long startIndex, String veto) {
+        GroupTracker tracker = trackers.get(group);
+        Group current = state.group(group);
+        PendingHooks.Switch activeSwitch =
+                current == null ? null : current.pendingHooks().inProgress();
+        if (tracker != null
+                && activeSwitch != null
+                && activeSwitch.isHookBeforeDue()
+                && activeSwitch.index() == startIndex) {
+            tracker.onHookFinished(veto);
         }
     }
 
     /**
      * Records a report on endpoints from this master or another.
      *
-     * @param askedNanos when that master was asked, on this master's clock
+     * @param requestedNanos when that master was asked, on this master's clock
      */
-    public void reportedEndpoints(String master, EndpointReport report, long askedNanos) {
-        if (leading() && askedNanos >= listening.leadership().leaderSinceNanos()) {
-            fleet.reported(master, report, askedNanos);
+    public void recordEndpointReport(String master, EndpointReport report, long requestedNanos) {
+        if (isLeader() && requestedNanos >= liveness.leadership().leaderSinceNanos()) {
+            fleet.recordReport(master, report, requestedNanos);
         }
     }
 
     /** The current findings on an endpoint, by master; null for a master that hasn't reported lately. Empty on followers. */
-    public SortedMap<String, EndpointReport.@Nullable Finding> findingsOf(
+    public SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
             EndpointGroup group, String endpoint, long nowNanos) {
-        return leading() ? fleet.findingsOf(group, endpoint, nowNanos) : Collections.emptySortedMap();
+        return isLeader() ? fleet.findingsOf(group, endpoint, nowNanos) : Collections.emptySortedMap();
     }
 
     /** The record of which members this master hears, and of what the other masters say about that. */
-    public Listening listening() {
-        return listening;
+    public LivenessTracker liveness() {
+        return liveness;
     }
 
     // Decisions.
 
     /** Judges every group that doesn't rest. The returned entries are to be proposed in {@link #term}. Empty while this master doesn't lead. */
-    public List<Entry> decide(long nowNanos, long wallMillis) {
-        listening.noticeOwnPause(nowNanos);
-        memories.forgetGone(state, listening.sinceNanos(), nowNanos);
-        List<Entry> entries = new ArrayList<>();
-        if (!leading()) {
+    public List<LogEntry> decide(long nowNanos, long timestampMillis) {
+        liveness.detectOwnPause(nowNanos);
+        trackers.expireIdle(state, liveness.listeningSinceNanos(), nowNanos);
+        List<LogEntry> entries = new ArrayList<>();
+        if (!isLeader()) {
             return entries;
         }
-        listening.listen(nowNanos);
-        turns.askAll();
-        for (GroupMemory memory : memories.awake(state, nowNanos)) {
-            Entry entry = decideOn(memory, nowNanos, wallMillis);
+        liveness.scan(nowNanos);
+        switchLimiter.beginPass();
+        for (GroupTracker tracker : trackers.dueForEvaluation(state, nowNanos)) {
+            LogEntry entry = evaluate(tracker, nowNanos, timestampMillis);
             if (entry != null) {
                 entries.add(entry);
             }
         }
-        turns.asked();
+        switchLimiter.endPass();
         return entries;
     }
 
     /** Looks at one group; null where there is nothing to do, or this master doesn't lead. */
-    public @Nullable Entry decide(String group, long nowNanos, long wallMillis) {
-        listening.noticeOwnPause(nowNanos);
+    public @Nullable LogEntry decide(String group, long nowNanos, long timestampMillis) {
+        liveness.detectOwnPause(nowNanos);
         // No name is that of an entry for all groups, or for none: a memory kept for it would be shown as a group.
-        GroupMemory memory = group.isEmpty() ? null : memories.of(group);
-        if (memory == null || memory.attention().rests(nowNanos)) {
+        GroupTracker tracker = group.isEmpty() ? null : trackers.getOrCreate(group);
+        if (tracker == null || tracker.backoff().isActive(nowNanos)) {
             return null;
         }
-        memory.due(listening.listenFor(memory.group(), nowNanos));
-        return memory.dueNanos() > nowNanos ? null : decideOn(memory, nowNanos, wallMillis);
+        tracker.scheduleEvaluation(liveness.scanIfNeeded(tracker.group(), nowNanos));
+        return tracker.nextEvaluationNanos() > nowNanos ? null : evaluate(tracker, nowNanos, timestampMillis);
     }
 
-    private @Nullable Entry decideOn(GroupMemory memory, long nowNanos, long wallMillis) {
-        String name = memory.name();
-        memory.due(Long.MAX_VALUE);
-        if (!leading()
-                || memory.pending() != null
-                || memory.attention().restsOn(memory.heard().values(), limits, nowNanos)) {
+    private @Nullable LogEntry evaluate(GroupTracker tracker, long nowNanos, long timestampMillis) {
+        String name = tracker.name();
+        tracker.scheduleEvaluation(Long.MAX_VALUE);
+        if (!isLeader()
+                || tracker.pending() != null
+                || tracker.backoff().tryExtend(tracker.reports().values(), timeouts, nowNanos)) {
             return null;
         }
-        Verdict verdict = faults.alone(name, () -> {
-            View view = view(name, turns.inOrder(), nowNanos, wallMillis);
-            Verdict found = Rule.decide(view);
-            memory.attention().judged(view, found == null);
-            return found;
+        Verdict verdict = errorIsolation.runIsolated(name, () -> {
+            GroupSnapshot snapshot = snapshot(name, switchLimiter.inPriorityOrder(), nowNanos, timestampMillis);
+            Verdict result = Rule.decide(snapshot);
+            tracker.backoff().onEvaluated(snapshot, result == null);
+            return result;
         });
-        if (verdict instanceof Verdict.Hold hold) {
-            memory.due(hold.untilNanos());
-            if (hold.forTurn()) {
-                turns.waits(name);
+        if (verdict instanceof Verdict.Block block) {
+            tracker.scheduleEvaluation(block.untilNanos());
+            if (block.queued()) {
+                switchLimiter.enqueue(name);
             }
         }
-        return verdict instanceof Verdict.Act act ? taken(memory, act.entry(), nowNanos) : null;
+        return verdict instanceof Verdict.Fire fire ? markProposed(tracker, fire.entry(), nowNanos) : null;
     }
 
     /** The faults of groups since the last call, by the groups' names. */
-    public SortedMap<String, RuntimeException> takeFaults() {
-        return faults.take();
+    public SortedMap<String, RuntimeException> takeErrors() {
+        return errorIsolation.takeErrors();
     }
 
-    private Entry taken(GroupMemory memory, Entry entry, long nowNanos) {
-        memory.proposed(entry, nowNanos);
+    private LogEntry markProposed(GroupTracker tracker, LogEntry entry, long nowNanos) {
+        tracker.onProposed(entry, nowNanos);
         if (entry instanceof SwitchEntries.PreparationStarted) {
-            turns.planned(entry.group());
+            switchLimiter.onSwitchoverStarted(entry.group());
         }
         if (entry instanceof SwitchEntries.SwitchStarted started) {
             Group group = state.group(entry.group());
-            if (group != null && !started.planned()) {
-                turns.began(group, nowNanos);
+            if (group != null && !started.switchover()) {
+                switchLimiter.onFailoverStarted(group, nowNanos);
             }
         }
         return entry;
     }
 
     /** Records that a proposal has ended, in whatever way, so that its group may be decided on again. An empty name means the fleet. */
-    public void proposalEnded(String group) {
+    public void onProposalEnded(String group) {
         if (group.isEmpty()) {
-            fleet.proposalEnded();
+            fleet.onProposalEnded();
         }
-        GroupMemory memory = memories.get(group);
-        if (memory != null) {
-            memory.proposalEnded();
+        GroupTracker tracker = trackers.get(group);
+        if (tracker != null) {
+            tracker.onProposalEnded();
         }
-        Group present = state.group(group);
-        if (present == null || present.phase() instanceof Phase.Steady || present.phase() instanceof Phase.Drilling) {
-            turns.ended(group);
+        Group current = state.group(group);
+        if (current == null || current.phase() instanceof Phase.Steady || current.phase() instanceof Phase.Drilling) {
+            switchLimiter.onSwitchEnded(group);
         }
     }
 
     /** Decides for the groups that don't rest which members clients may be sent to; null if nothing changes, or this master doesn't lead. */
-    public @Nullable Entry serving(long nowNanos, long wallMillis) {
-        if (!leading() || fleet.servingPending()) {
+    public @Nullable LogEntry decideServing(long nowNanos, long timestampMillis) {
+        if (!isLeader() || fleet.isServingPending()) {
             return null;
         }
-        TreeMap<String, Serving> changes = new TreeMap<>();
-        for (GroupMemory memory : memories.stirredSince(servingNanos)) {
-            Group group = memory.group();
-            String name = memory.name();
-            Serving found = group == null || memory.logInDoubt()
+        TreeMap<String, ServingMembers> changes = new TreeMap<>();
+        for (GroupTracker tracker : trackers.activeSince(servingCheckedNanos)) {
+            Group group = tracker.group();
+            String name = tracker.name();
+            ServingMembers serving = group == null || tracker.isLogUnconfirmed()
                     ? null
-                    : faults.alone(name, () -> memory.serving(view(name, nowNanos, wallMillis)));
-            if (group != null && found != null && !found.equals(group.names().serving())) {
-                changes.put(group.name(), found);
+                    : errorIsolation.runIsolated(
+                            name, () -> tracker.selectServing(snapshot(name, nowNanos, timestampMillis)));
+            if (group != null && serving != null && !serving.equals(group.dns().serving())) {
+                changes.put(group.name(), serving);
             }
         }
-        servingNanos = nowNanos + 1;
-        return fleet.serving(changes, wallMillis);
+        servingCheckedNanos = nowNanos + 1;
+        return fleet.servingEntry(changes, timestampMillis);
     }
 
     /** Ends a pause of the fleet or of a site that was set for a while; null where there is none to end, or this master doesn't lead. */
-    public @Nullable Entry endPause(long wallMillis) {
-        return leading() ? fleet.endPause(state, wallMillis) : null;
+    public @Nullable LogEntry expirePause(long timestampMillis) {
+        return isLeader() ? fleet.expirePause(state, timestampMillis) : null;
     }
 
     /**
      * Judges the endpoints by the masters' reports, or notes which names of removed and forgotten groups have left the DNS. The result
      * is null if nothing changes, the fleet is paused, or this master doesn't lead.
      */
-    public @Nullable Entry judgeEndpoints(long nowNanos, long wallMillis) {
-        return leading() ? fleet.judge(state, nowNanos, wallMillis) : null;
+    public @Nullable LogEntry evaluateEndpoints(long nowNanos, long timestampMillis) {
+        return isLeader() ? fleet.evaluate(state, nowNanos, timestampMillis) : null;
     }
 
     /** When this group is to be looked at again, though nothing may be heard until then; {@link Long#MAX_VALUE} for no such time. */
-    public long dueNanos(String group) {
-        GroupMemory memory = memories.get(group);
-        return memory == null ? Long.MAX_VALUE : memory.dueNanos();
+    public long nextEvaluationNanos(String group) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker == null ? Long.MAX_VALUE : tracker.nextEvaluationNanos();
     }
 
     /** The number of groups that wait for a turn. If a turn may have become free, all groups are to be judged, the most important first. */
-    public int waitingForATurn() {
-        return leading() ? turns.waiting() : 0;
+    public int queuedSwitches() {
+        return isLeader() ? switchLimiter.queuedCount() : 0;
     }
 
     // What people ask for.
 
     /** A decision on the group is being committed: a command would be refused. */
-    public boolean deciding(String group) {
-        GroupMemory memory = memories.get(group);
-        return memory != null && memory.pending() != null;
+    public boolean hasPendingDecision(String group) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker != null && tracker.pending() != null;
     }
 
     /** Judges a command. An accepted command is to be proposed like a decision. */
-    public Outcome command(Command command, long nowNanos, long wallMillis) {
-        if (command instanceof Command.OfView
-                && deciding(command.group())
-                && Commands.early(state, groups(), command) == null) {
-            return Outcome.refused("a decision on group '" + command.group() + "' is being committed; ask again");
+    public CommandOutcome submitCommand(Command command, long nowNanos, long timestampMillis) {
+        if (command instanceof Command.SnapshotCommand
+                && hasPendingDecision(command.group())
+                && CommandValidator.precheck(state, groups(), command) == null) {
+            return CommandOutcome.rejected(
+                    "a decision on group '" + command.group() + "' is being committed; ask again");
         }
-        Outcome outcome = judge(command, nowNanos, wallMillis);
+        CommandOutcome outcome = validate(command, nowNanos, timestampMillis);
         if (outcome.entry() != null && !command.group().isEmpty()) {
-            taken(memories.of(command.group()), outcome.entry(), nowNanos);
+            markProposed(trackers.getOrCreate(command.group()), outcome.entry(), nowNanos);
         }
         return outcome;
     }
 
     /** The answer that a command would get now. Nothing changes. */
-    public Outcome judge(Command command, long nowNanos, long wallMillis) {
+    public CommandOutcome validate(Command command, long nowNanos, long timestampMillis) {
         if (command instanceof Command.RaiseSerial) {
             // Secondaries would replace their newer records with those of the outdated log.
-            for (GroupMemory memory : memories.all()) {
-                if (memory.logInDoubt()) {
-                    return Outcome.refused("the serial number is not raised while the log may be outdated for group '"
-                            + memory.name() + "' (hactl why " + memory.name() + ")");
+            for (GroupTracker tracker : trackers.all()) {
+                if (tracker.isLogUnconfirmed()) {
+                    return CommandOutcome.rejected(
+                            "the serial number is not raised while the log may be outdated for group '" + tracker.name()
+                                    + "' (hactl why " + tracker.name() + ")");
                 }
             }
         }
-        Outcome outcome =
-                Commands.judge(state, groups(), command, () -> view(command.group(), nowNanos, wallMillis), wallMillis);
-        Outcome collision = outcome.entry() != null && command instanceof Command.ConfirmAddresses confirm
-                ? AddressCommands.collision(state, confirm, group -> view(group, nowNanos, wallMillis))
+        CommandOutcome outcome = CommandValidator.validate(
+                state, groups(), command, () -> snapshot(command.group(), nowNanos, timestampMillis), timestampMillis);
+        CommandOutcome collision = outcome.entry() != null && command instanceof Command.ConfirmAddresses confirm
+                ? AddressCommands.findCollision(state, confirm, group -> snapshot(group, nowNanos, timestampMillis))
                 : null;
         return collision == null ? outcome : collision;
     }
@@ -396,27 +403,30 @@ public final class Arbiter {
      * The plan of a manual switch of a group, if it started now; null if the group isn't adopted.
      *
      * @param failover whether the primary is to be replaced as if it were lost, even if it is well
-     * @param to the member that is to take over; null for the best
+     * @param target the member that is to take over; null for the best
      */
-    public @Nullable Plan plan(String group, boolean failover, @Nullable String to, long nowNanos, long wallMillis) {
-        return state.group(group) == null ? null : Plan.of(state, view(group, nowNanos, wallMillis), failover, to);
+    public @Nullable SwitchPlan plan(
+            String group, boolean failover, @Nullable String target, long nowNanos, long timestampMillis) {
+        return state.group(group) == null
+                ? null
+                : SwitchPlan.of(state, snapshot(group, nowNanos, timestampMillis), failover, target);
     }
 
     /** Each rule's current verdict on a group, in order. */
-    public List<Explanation> why(String group, long nowNanos, long wallMillis) {
-        return Explanation.all(view(group, nowNanos, wallMillis));
+    public List<Explanation> explain(String group, long nowNanos, long timestampMillis) {
+        return Explanation.explainAll(snapshot(group, nowNanos, timestampMillis));
     }
 
     /** The problems that affect many groups at once; empty if there are none. */
     public List<Problem> fleetProblems() {
         List<Problem> problems = new ArrayList<>();
-        String doubted = listening.sentence();
-        if (doubted != null) {
-            problems.add(Problem.critical(ProblemCode.MASS_FAILURE_SUSPECTED, doubted + ".", ""));
+        String suspectedPartition = liveness.massFailureMessage();
+        if (suspectedPartition != null) {
+            problems.add(Problem.critical(ProblemCode.MASS_FAILURE_SUSPECTED, suspectedPartition + ".", ""));
         }
-        if (waitingForATurn() > 0) {
-            String message =
-                    turns.underWay() + " groups are switching, and " + turns.waiting() + " are queued by priority.";
+        if (queuedSwitches() > 0) {
+            String message = switchLimiter.inProgress() + " groups are switching, and " + switchLimiter.queuedCount()
+                    + " are queued by priority.";
             problems.add(Problem.warning(ProblemCode.SWITCHES_QUEUED, message, ""));
         }
         return problems;
@@ -430,108 +440,109 @@ public final class Arbiter {
      * @param waitedNanos the time since this master first had all committed entries
      */
     public boolean awaitsAgents(long waitedNanos) {
-        long leaseNanos = Limits.nanos(limits.leaseMillis());
-        return memories.all().stream()
-                .anyMatch(memory -> memory.logInDoubt() && waitedNanos < (memory.logOutdated() ? 4 : 1) * leaseNanos);
+        long leaseNanos = Timeouts.nanos(timeouts.leaseMillis());
+        return trackers.all().stream()
+                .anyMatch(tracker ->
+                        tracker.isLogUnconfirmed() && waitedNanos < (tracker.isLogOutdated() ? 4 : 1) * leaseNanos);
     }
 
     /** Every group that the log names or an agent has reported. */
     public SortedSet<String> groups() {
-        return memories.names(state);
+        return trackers.groupNames(state);
     }
 
     /** The groups that may have changed since this time. All others have rested. */
-    public List<String> stirredSince(long nanos) {
-        return memories.stirredSince(nanos).stream().map(GroupMemory::name).toList();
+    public List<String> activeSince(long nanos) {
+        return trackers.activeSince(nanos).stream().map(GroupTracker::name).toList();
     }
 
-    /** True if the group has had no news for a while; see {@link Attention#quiet}. */
-    boolean quiet(String group, long nowNanos) {
-        GroupMemory memory = memories.get(group);
-        return memory != null && memory.attention().quiet(nowNanos);
+    /** True if the group has had no news for a while; see {@link EvaluationBackoff#isQuiet}. */
+    boolean isQuiet(String group, long nowNanos) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker != null && tracker.backoff().isQuiet(nowNanos);
     }
 
-    /** True if the group has had no news since before the given time; see {@link Attention#quietSince}. */
-    public boolean quietSince(String group, long nanos) {
-        GroupMemory memory = memories.get(group);
-        return memory != null && memory.attention().quietSince(nanos);
+    /** True if the group has had no news since before the given time; see {@link EvaluationBackoff#isQuietSince}. */
+    public boolean isQuietSince(String group, long nanos) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker != null && tracker.backoff().isQuietSince(nanos);
     }
 
-    Limits limits() {
-        return limits;
+    Timeouts timeouts() {
+        return timeouts;
     }
 
     /** True if the group is among {@link #groups}, which takes longer. */
-    public boolean knows(String group) {
-        return memories.knows(state, group);
+    public boolean isKnownGroup(String group) {
+        return trackers.isKnown(state, group);
     }
 
     /** The latest report of each member of a group. */
-    public SortedMap<String, Heard> heardOf(String group) {
-        GroupMemory memory = memories.get(group);
-        return memory == null ? Collections.emptySortedMap() : memory.heard();
+    public SortedMap<String, ReceivedReport> reportsOf(String group) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker == null ? Collections.emptySortedMap() : tracker.reports();
     }
 
     /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
-    public List<String> nodesOf(String group, String member, long nowNanos) {
-        GroupMemory memory = memories.get(group);
-        return memory == null ? List.of() : memory.nodesOf(member, nowNanos);
+    public List<String> describeNodes(String group, String member, long nowNanos) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker == null ? List.of() : tracker.describeNodes(member, nowNanos);
     }
 
     // What agents are told.
 
     /** The whole goal of a member; null if nothing was heard of the member, or its goal can't be determined yet. */
     public @Nullable Goal goal(String group, String member) {
-        GroupMemory memory = memories.get(group);
-        return memory == null || state.keptElsewhere(group)
+        GroupTracker tracker = trackers.get(group);
+        return tracker == null || state.isOwnedElsewhere(group)
                 ? null
-                : faults.alone(group, () -> memory.goal(member, term()));
+                : errorIsolation.runIsolated(group, () -> tracker.goal(member, term()));
     }
 
     /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */
     @Nullable
-    Goal goalAgain(String group, String member, Goal last) {
-        Goal again = memories.of(group).goalAgain(last);
-        return again == null ? goal(group, member) : again;
+    Goal refreshGoal(String group, String member, Goal lastGoal) {
+        Goal refreshed = trackers.getOrCreate(group).refreshGoal(lastGoal);
+        return refreshed == null ? goal(group, member) : refreshed;
     }
 
     /** An answer with a lease went out to a heartbeat that had arrived at this time. */
-    public void granted(String group, String member, Goal goal, long arrivedNanos) {
-        memories.of(group).granted(member, goal, arrivedNanos);
+    public void recordLeaseGrant(String group, String member, Goal goal, long arrivedNanos) {
+        trackers.getOrCreate(group).recordLeaseGrant(member, goal, arrivedNanos);
     }
 
     /** Everything a rule may look at, as if it were the group's turn. */
-    public View view(String name, long nowNanos, long wallMillis) {
-        return view(name, true, nowNanos, wallMillis);
+    public GroupSnapshot snapshot(String name, long nowNanos, long timestampMillis) {
+        return snapshot(name, true, nowNanos, timestampMillis);
     }
 
-    private View view(String name, boolean inOrder, long nowNanos, long wallMillis) {
-        GroupMemory memory = memories.get(name);
-        GroupMemory known = memory == null ? new GroupMemory(name, limits) : memory;
-        Group group = known.group();
-        return new View(
+    private GroupSnapshot snapshot(String name, boolean inPriorityOrder, long nowNanos, long timestampMillis) {
+        GroupTracker existing = trackers.get(name);
+        GroupTracker tracker = existing == null ? new GroupTracker(name, timeouts) : existing;
+        Group group = tracker.group();
+        return new GroupSnapshot(
                 name,
                 group,
-                new Around(
-                        state.expectedGroup(name),
-                        group == null ? TakenNames.groupProblem(state, name) : null,
-                        group == null ? state.formerGroups().get(name) : null,
+                new FleetContext(
+                        state.registeredGroup(name),
+                        group == null ? DnsNameConflicts.forGroup(state, name) : null,
+                        group == null ? state.tombstones().get(name) : null,
                         state.fleetPause(),
                         state.sites()),
-                new Moves(
-                        inOrder,
+                new SwitchActivity(
+                        inPriorityOrder,
                         // Of no interest while nobody wants groups moved.
-                        state.sites().isEmpty() ? 0 : turns.others(name, nowNanos),
-                        turns.waiting(),
-                        known.givenUpNanos(),
-                        group == null ? null : listening.doubtAbout(group, nowNanos),
-                        group == null ? null : turns.notYet(group, nowNanos)),
-                known.heard(),
-                known.said(nowNanos),
-                known.remembered(nowNanos),
-                listening.leadership(),
-                limits,
+                        state.sites().isEmpty() ? 0 : switchLimiter.otherSwitches(name, nowNanos),
+                        switchLimiter.queuedCount(),
+                        tracker.abortedNanos(),
+                        group == null ? null : liveness.suspectedPartition(group, nowNanos),
+                        group == null ? null : switchLimiter.queuedReason(group, nowNanos)),
+                tracker.reports(),
+                tracker.agentReports(nowNanos),
+                tracker.timestamps(nowNanos),
+                liveness.leadership(),
+                timeouts,
                 nowNanos,
-                wallMillis);
+                timestampMillis);
     }
 }

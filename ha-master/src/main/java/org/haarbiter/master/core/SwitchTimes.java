@@ -9,68 +9,68 @@ import org.haarbiter.master.core.state.Phase;
  * began, and leaves that step out. Confined to the arbiter's thread.
  */
 final class SwitchTimes {
-    private final TreeMap<String, String> times = new TreeMap<>();
+    private final TreeMap<String, String> durations = new TreeMap<>();
     private long decidedNanos;
     private long startedNanos;
-    private long chosenNanos;
+    private long selectedNanos;
 
     /** True if the present switch is a switchover. */
-    private boolean draining;
+    private boolean switchover;
 
     /** Forgets the times, since another master led meanwhile. */
-    void forget() {
-        times.clear();
+    void clear() {
+        durations.clear();
     }
 
     /** An entry is proposed. */
-    void decided(long nowNanos) {
+    void onProposed(long nowNanos) {
         decidedNanos = nowNanos;
     }
 
     /** The group entered a phase: the entry that was decided on is committed. */
-    void entered(Phase phase, long nowNanos) {
+    void onPhaseEntered(Phase phase, long nowNanos) {
         if (phase instanceof Phase.Preparing) {
             startedNanos = nowNanos;
-            times.clear();
+            durations.clear();
         } else if (phase instanceof Phase.Sealing) {
             startedNanos = nowNanos;
-            draining = false;
-            times.clear();
-            time("start_committed_micros", decidedNanos, nowNanos);
+            switchover = false;
+            durations.clear();
+            recordDuration("start_committed_micros", decidedNanos, nowNanos);
         } else if (phase instanceof Phase.Draining) {
-            time("prepared_micros", startedNanos, decidedNanos);
-            time("start_committed_micros", decidedNanos, nowNanos);
+            recordDuration("prepared_micros", startedNanos, decidedNanos);
+            recordDuration("start_committed_micros", decidedNanos, nowNanos);
             startedNanos = nowNanos;
-            draining = true;
+            switchover = true;
         } else if (phase instanceof Phase.Promoting) {
-            chosenNanos = nowNanos;
-            time(draining ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
-            time("choice_committed_micros", decidedNanos, nowNanos);
+            selectedNanos = nowNanos;
+            recordDuration(switchover ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
+            recordDuration("choice_committed_micros", decidedNanos, nowNanos);
         }
     }
 
-    private void time(String name, long from, long to) {
-        if (from != 0 && to >= from) {
-            times.put(name, Long.toString((to - from) / 1_000));
+    private void recordDuration(String name, long fromNanos, long toNanos) {
+        if (fromNanos != 0 && toNanos >= fromNanos) {
+            durations.put(name, Long.toString((toNanos - fromNanos) / 1_000));
         }
     }
 
     /** The time since the newest choice of a candidate, in microseconds; 0 if this master didn't see that choice. */
-    long sinceChoiceMicros(long nowNanos) {
-        return chosenNanos == 0 ? 0 : (nowNanos - chosenNanos) / 1_000;
+    long microsSinceSelection(long nowNanos) {
+        return selectedNanos == 0 ? 0 : (nowNanos - selectedNanos) / 1_000;
     }
 
     /** The durations of the steps so far. */
-    SortedMap<String, String> soFar() {
-        return new TreeMap<>(times);
+    SortedMap<String, String> durations() {
+        return new TreeMap<>(durations);
     }
 
     /** The durations of the steps so far, plus the time that the candidate took until it was open, or until now. */
-    SortedMap<String, String> until(long openNanos) {
-        SortedMap<String, String> all = soFar();
-        if (chosenNanos != 0) {
-            all.put("promoted_micros", Long.toString((openNanos - chosenNanos) / 1_000));
+    SortedMap<String, String> durationsUntil(long writableNanos) {
+        SortedMap<String, String> result = durations();
+        if (selectedNanos != 0) {
+            result.put("promoted_micros", Long.toString((writableNanos - selectedNanos) / 1_000));
         }
-        return all;
+        return result;
     }
 }

@@ -1,11 +1,11 @@
 package org.haarbiter.master.core;
 
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Limits;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Sighting;
 
 /**
  * Tracks the last moment at which a group's primary is known to have served writes. Every master tracks it, so that a new leader
@@ -18,9 +18,9 @@ final class WriteAvailabilityTracker {
     /** The heartbeat timeout. A shorter gap between heartbeats or probes is normal. */
     private final long timeoutNanos;
 
-    private long servedNanos;
+    private long lastServedNanos;
 
-    /** True if writes may have stopped before {@link #servedNanos}. */
+    /** True if writes may have stopped before {@link #lastServedNanos}. */
     private boolean lowerBound = true;
 
     /** True if the primary's newest report says that it serves no writes. */
@@ -38,7 +38,7 @@ final class WriteAvailabilityTracker {
     }
 
     /** Starts again for a new primary, of which nothing is known yet. */
-    void primaryChanged(long nowNanos) {
+    void onPrimaryChanged(long nowNanos) {
         stopped = false;
         stalled = false;
         primaryReportNanos = NEVER;
@@ -47,12 +47,12 @@ final class WriteAvailabilityTracker {
     }
 
     /** Records that this master, as leader, answered the primary's heartbeat that had arrived at this time. */
-    void leaseGranted(long arrivedNanos) {
+    void onLeaseGranted(long arrivedNanos) {
         leaseGrantedNanos = arrivedNanos;
     }
 
-    /** Takes the report of any agent of the group. For the primary's, call this before {@link #primaryReported}. */
-    void agentReported(Group group, Sighting report, long arrivedNanos) {
+    /** Takes the report of any agent of the group. For the primary's, call this before {@link #onPrimaryReport}. */
+    void onAgentReport(Group group, MemberReport report, long arrivedNanos) {
         if (arrivedNanos - anyReportNanos >= timeoutNanos) {
             // This master was down, paused or cut off from the whole group.
             mayHaveServedUntil(arrivedNanos);
@@ -60,68 +60,70 @@ final class WriteAvailabilityTracker {
         anyReportNanos = arrivedNanos;
         // A primary can serve writes for hours without a heartbeat: its agent is dead, or holds a lease from its peers.
         long contactNanos = contactNanos(group, report, arrivedNanos);
-        if (contactNanos - primaryReportNanos >= timeoutNanos && contactNanos > servedNanos) {
+        if (contactNanos - primaryReportNanos >= timeoutNanos && contactNanos > lastServedNanos) {
             mayHaveServedUntil(contactNanos);
         }
     }
 
     /** The last sign of life of the primary that this report contains; {@link #NEVER} if there is none. */
-    private static long contactNanos(Group group, Sighting report, long arrivedNanos) {
+    private static long contactNanos(Group group, MemberReport report, long arrivedNanos) {
         if (report.member().equals(group.primary())) {
-            return report.node() != null && serves(report) ? arrivedNanos : NEVER;
+            return report.node() != null && servesWrites(report) ? arrivedNanos : NEVER;
         }
-        long askedMillis = report.peering().askedMillis();
-        long asked = askedMillis < 0 ? NEVER : arrivedNanos - Limits.nanos(askedMillis);
+        long leaseRequestMillis = report.peerLeaseStatus().lastRequestMillis();
+        long leaseRequestNanos = leaseRequestMillis < 0 ? NEVER : arrivedNanos - Timeouts.nanos(leaseRequestMillis);
         boolean replicates = report.receiving()
                 && !group.positionKind().streamed()
                 && group.primaryMember().address().equals(report.source())
-                && report.sourceHeardMillis() >= 0;
-        return replicates ? Math.max(asked, arrivedNanos - Limits.nanos(report.sourceHeardMillis())) : asked;
+                && report.sourceLastSeenMillis() >= 0;
+        return replicates
+                ? Math.max(leaseRequestNanos, arrivedNanos - Timeouts.nanos(report.sourceLastSeenMillis()))
+                : leaseRequestNanos;
     }
 
     private void mayHaveServedUntil(long nanos) {
         if (!stopped) {
-            servedNanos = nanos;
+            lastServedNanos = nanos;
             lowerBound = true;
         }
     }
 
     /** Takes a report on the primary. */
-    void primaryReported(Heard primary) {
-        Sighting report = primary.sighting();
+    void onPrimaryReport(ReceivedReport primary) {
+        MemberReport report = primary.report();
         long arrivedNanos = primary.arrivedNanos();
         // An agent reports an exit or a fence at once, so writes stopped now, unless they had stalled before.
         boolean servedUntilNow =
-                serves(report) || (!stopped && !stalled && arrivedNanos - primaryReportNanos < timeoutNanos);
+                servesWrites(report) || (!stopped && !stalled && arrivedNanos - primaryReportNanos < timeoutNanos);
         boolean unknown = report.state() == ServerState.UNKNOWN;
         if (unknown) {
             mayHaveServedUntil(arrivedNanos);
         } else if (servedUntilNow) {
             // Until a probe times out, heartbeats repeat the previous result. The time of the last successful probe is
             // derived from the leader's responses, so it is only valid while this master sends them.
-            boolean probeStalled = primary.lookedNanos() != Long.MIN_VALUE
+            boolean probeStalled = primary.probedNanos() != Long.MIN_VALUE
                     && arrivedNanos - leaseGrantedNanos < timeoutNanos
-                    && arrivedNanos - primary.lookedNanos() >= timeoutNanos;
-            servedNanos = probeStalled ? primary.lookedNanos() : arrivedNanos;
+                    && arrivedNanos - primary.probedNanos() >= timeoutNanos;
+            lastServedNanos = probeStalled ? primary.probedNanos() : arrivedNanos;
             // A hang that no stalled probe dates, such as that of a disk, began at an unknown time.
             lowerBound = !probeStalled && report.state() == ServerState.HUNG;
-            long blockedNanos = Limits.nanos(report.waitingMillis());
+            long blockedNanos = Timeouts.nanos(report.waitingMillis());
             stalled = probeStalled || blockedNanos >= timeoutNanos;
             if (blockedNanos >= timeoutNanos) {
-                servedNanos = Math.min(servedNanos, arrivedNanos - blockedNanos);
+                lastServedNanos = Math.min(lastServedNanos, arrivedNanos - blockedNanos);
             }
         }
-        stopped = unknown ? stopped : !serves(report);
+        stopped = unknown ? stopped : !servesWrites(report);
         primaryReportNanos = unknown ? NEVER : arrivedNanos;
     }
 
-    private static boolean serves(Sighting report) {
+    private static boolean servesWrites(MemberReport report) {
         return report.state() == ServerState.RUNNING && report.writable();
     }
 
     /** The detection time of a failover that is decided now. */
     Detection detection(long nowNanos) {
-        long nanos = Math.max(0, nowNanos - servedNanos);
+        long nanos = Math.max(0, nowNanos - lastServedNanos);
         // The timeout is at least three heartbeat intervals. An operator can fail over from a healthy primary.
         boolean healthy = !stopped && !lowerBound && nanos <= timeoutNanos / 3;
         return healthy ? Detection.NONE : new Detection(nanos / 1_000_000, lowerBound);

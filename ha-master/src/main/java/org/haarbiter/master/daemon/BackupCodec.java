@@ -9,8 +9,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.wire.FormatVersion;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.protocol.FormatVersion;
 
 /** Reads and writes backup files. Thread-safe. */
 final class BackupCodec {
@@ -40,14 +40,14 @@ final class BackupCodec {
             throw new IOException("The backup " + file + " is not a file that this user can read.");
         }
         if (Files.size(file) > MAX_BYTES) {
-            throw new IOException(damaged(file, "it has more than " + MAX_BYTES + " bytes"));
+            throw new IOException(corruptMessage(file, "it has more than " + MAX_BYTES + " bytes"));
         }
         Backup backup;
         try (InputStream in = Files.newInputStream(file)) {
             JsonNode tree = JSON.readTree(in);
             JsonNode version = tree.path("formatVersion");
             if (!version.isInt()) {
-                throw new IOException(damaged(file, "it has no format version"));
+                throw new IOException(corruptMessage(file, "it has no format version"));
             }
             if (version.intValue() != FormatVersion.CURRENT) {
                 throw new IOException(FormatVersion.mismatch("The backup " + file, version.intValue())
@@ -55,17 +55,17 @@ final class BackupCodec {
             }
             backup = JSON.treeToValue(tree, Backup.class);
         } catch (JsonProcessingException e) {
-            throw new IOException(damaged(file, "its JSON is incomplete or invalid"), e);
+            throw new IOException(corruptMessage(file, "its JSON is incomplete or invalid"), e);
         }
         try {
             backup.verifiedState();
         } catch (IOException e) {
-            throw new IOException(damaged(file, String.valueOf(e.getMessage())), e);
+            throw new IOException(corruptMessage(file, String.valueOf(e.getMessage())), e);
         }
         return backup;
     }
 
-    private static String damaged(Path file, String reason) {
+    private static String corruptMessage(Path file, String reason) {
         return "The file " + file + " is damaged or is not a backup: " + reason + ". Use another backup.";
     }
 }

@@ -21,10 +21,10 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,13 +38,13 @@ final class BackupScheduler implements AutoCloseable {
     private static final DateTimeFormatter FILE_NAME = DateTimeFormatter.ofPattern(
                     "'backup-'uuuuMMdd'T'HHmmss'Z.json'", Locale.ROOT)
             .withZone(ZoneOffset.UTC);
-    private static final int CHECK_SECONDS = 60;
+    private static final int CHECK_INTERVAL_SECONDS = 60;
 
     private final MasterSettings.Backups settings;
     private final Supplier<CompletableFuture<Backup>> source;
-    private final LongConsumer newest;
+    private final LongConsumer lastBackupListener;
     private final Ticker ticker;
-    private final ScheduledExecutorService thread =
+    private final ScheduledExecutorService executor =
             Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("backup", true));
 
     /** When it was last seen that no backup is due. */
@@ -56,34 +56,35 @@ final class BackupScheduler implements AutoCloseable {
      * Writes nothing before {@link #start}.
      *
      * @param source gives a backup of all that is committed; fails if this master has no quorum
-     * @param newest receives the time of the newest backup file, in Unix seconds
+     * @param lastBackupListener receives the time of the newest backup file, in Unix seconds
      */
     BackupScheduler(
             MasterSettings.Backups settings,
             Supplier<CompletableFuture<Backup>> source,
-            LongConsumer newest,
+            LongConsumer lastBackupListener,
             Ticker ticker) {
         this.settings = settings;
         this.source = source;
-        this.newest = newest;
+        this.lastBackupListener = lastBackupListener;
         this.ticker = ticker;
         this.upToDateNanos = ticker.nanos();
     }
 
     void start() {
         if (settings.intervalSeconds() > 0) {
-            int seconds = Math.min(CHECK_SECONDS, settings.intervalSeconds());
-            var unused = thread.scheduleWithFixedDelay(() -> check(Instant.now()), seconds, seconds, TimeUnit.SECONDS);
+            int seconds = Math.min(CHECK_INTERVAL_SECONDS, settings.intervalSeconds());
+            var unused = executor.scheduleWithFixedDelay(
+                    () -> backUpIfDue(Instant.now()), seconds, seconds, TimeUnit.SECONDS);
         }
     }
 
     /** Writes a backup if one is due. For one thread. */
-    void check(Instant now) {
+    void backUpIfDue(Instant now) {
         try {
-            Instant last = existing(now).stream().findFirst().orElse(Instant.EPOCH);
-            newest.accept(last.getEpochSecond());
+            Instant last = listBackups(now).stream().findFirst().orElse(Instant.EPOCH);
+            lastBackupListener.accept(last.getEpochSecond());
             if (!now.isBefore(last.plusSeconds(settings.intervalSeconds()))) {
-                Backup backup = source.get().get(CHECK_SECONDS, TimeUnit.SECONDS);
+                Backup backup = source.get().get(CHECK_INTERVAL_SECONDS, TimeUnit.SECONDS);
                 if (backup.index() > 0) {
                     write(backup, now);
                 }
@@ -111,9 +112,9 @@ final class BackupScheduler implements AutoCloseable {
                     PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         }
         BackupCodec.write(file(now), backup);
-        newest.accept(now.getEpochSecond());
+        lastBackupListener.accept(now.getEpochSecond());
         LOG.info("wrote the backup {}: {}", file(now), backup.summary());
-        for (Instant old : existing(now).stream().skip(settings.keep()).toList()) {
+        for (Instant old : listBackups(now).stream().skip(settings.keep()).toList()) {
             Files.deleteIfExists(file(old));
         }
     }
@@ -123,7 +124,7 @@ final class BackupScheduler implements AutoCloseable {
     }
 
     /** The times of the scheduled backups, newest first. Files from the future, after a clock was set back, do not count. */
-    private List<Instant> existing(Instant now) throws IOException {
+    private List<Instant> listBackups(Instant now) throws IOException {
         if (!Files.isDirectory(settings.directory())) {
             return List.of();
         }
@@ -147,10 +148,12 @@ final class BackupScheduler implements AutoCloseable {
     /** The problem of a failed or overdue backup; null if there is none. Any thread; does not block. */
     @Nullable
     Problem problem() {
-        Problem failed = failure;
+        Problem lastFailure = failure;
         long seconds = TimeUnit.NANOSECONDS.toSeconds(ticker.nanos() - upToDateNanos);
-        if (failed != null || settings.intervalSeconds() == 0 || seconds < settings.intervalSeconds() + CHECK_SECONDS) {
-            return failed;
+        if (lastFailure != null
+                || settings.intervalSeconds() == 0
+                || seconds < settings.intervalSeconds() + CHECK_INTERVAL_SECONDS) {
+            return lastFailure;
         }
         return Problem.warning(
                 ProblemCode.BACKUP_OVERDUE,
@@ -161,6 +164,6 @@ final class BackupScheduler implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        executor.shutdownNow();
     }
 }

@@ -4,9 +4,9 @@ import com.sun.management.UnixOperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,7 +24,7 @@ final class DescriptorBudget {
     private static final int MIN_SHARED = 64;
 
     private final int limit;
-    private final List<PortLimits> restricted = new ArrayList<>();
+    private final List<ConnectionLimits> restricted = new ArrayList<>();
 
     /**
      * Restricts the agent port and the Sentinel port. Agents get two thirds of what the small ports leave, or all of it if there is no
@@ -32,12 +32,12 @@ final class DescriptorBudget {
      *
      * @param limit the maximum number of open files of the process
      */
-    DescriptorBudget(int limit, PortLimits agents, @Nullable PortLimits sentinel) {
+    DescriptorBudget(int limit, ConnectionLimits agents, @Nullable ConnectionLimits sentinel) {
         this.limit = limit;
-        int rest = shared(limit) - 2 * smallPortConnections();
-        restrict(agents, sentinel == null ? rest : rest / 3 * 2);
+        int remaining = sharedDescriptors(limit) - 2 * smallPortConnections();
+        restrict(agents, sentinel == null ? remaining : remaining / 3 * 2);
         if (sentinel != null) {
-            restrict(sentinel, rest - agents.maxConnections());
+            restrict(sentinel, remaining - agents.maxConnections());
         }
     }
 
@@ -49,11 +49,11 @@ final class DescriptorBudget {
         return limit <= 0 ? Integer.MAX_VALUE : (int) Math.min(limit, Integer.MAX_VALUE);
     }
 
-    private static int shared(int limit) {
+    private static int sharedDescriptors(int limit) {
         return Math.max(MIN_SHARED, limit - RESERVED);
     }
 
-    private void restrict(PortLimits port, int connections) {
+    private void restrict(ConnectionLimits port, int connections) {
         if (connections < port.maxConnections()) {
             port.restrictTo(connections);
             restricted.add(port);
@@ -62,7 +62,7 @@ final class DescriptorBudget {
 
     /** The maximum number of connections of the admin port, and also of the embedded DNS server. */
     int smallPortConnections() {
-        return shared(limit) / 8;
+        return sharedDescriptors(limit) / 8;
     }
 
     /** A warning if the limit is very low, or if a port has used nine tenths of what the limit leaves it; otherwise null. */
@@ -73,7 +73,7 @@ final class DescriptorBudget {
             return null;
         }
         StringBuilder message = new StringBuilder("The master's limit of " + limit + " open files is too low.");
-        for (PortLimits port : restricted) {
+        for (ConnectionLimits port : restricted) {
             message.append(" The " + port.port() + " port accepts only " + port.maxConnections() + " connections.");
         }
         return Problem.warning(

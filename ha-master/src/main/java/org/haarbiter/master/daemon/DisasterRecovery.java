@@ -8,15 +8,15 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsSettings;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.raft.OfflineLog;
 import org.haarbiter.master.raft.RaftStartException;
-import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,7 +88,7 @@ final class DisasterRecovery {
     void recover(boolean checkOnly) throws RaftStartException, IOException {
         try (OfflineLog log = open()) {
             Replay replay = new Replay();
-            OfflineLog.End end = log.read(replay);
+            OfflineLog.LastEntry end = log.read(replay);
             String position = "term " + end.term() + ", index " + end.index();
             out.println("The log of " + settings.name() + " is intact and ends at " + position + ".");
             if (checkOnly) {
@@ -99,7 +99,7 @@ final class DisasterRecovery {
                     log,
                     replay.state,
                     Math.max(end.term(), end.index()),
-                    List.of(settings.own().raft()),
+                    List.of(settings.self().raft()),
                     "masters-recovered",
                     "is recovered from its own log (" + position + ") as the only voter");
         }
@@ -117,17 +117,17 @@ final class DisasterRecovery {
 
     private OfflineLog open() throws RaftStartException, IOException {
         TlsSettings tls = settings.security().tls();
-        return new OfflineLog(MasterNode.raftSettings(settings, tls == null ? null : Tls.load(tls)));
+        return new OfflineLog(MasterNode.raftSettings(settings, tls == null ? null : TlsContext.load(tls)));
     }
 
-    private List<Endpoint> masters() {
+    private List<HostPort> masters() {
         return settings.masters().values().stream()
                 .map(MasterSettings.Addresses::raft)
                 .toList();
     }
 
     private void requireOthersStopped(OfflineLog log) throws IOException {
-        SortedMap<Endpoint, Long> running = log.runningWithLog(masters());
+        SortedMap<HostPort, Long> running = log.runningWithLog(masters());
         if (!running.isEmpty()) {
             throw new IOException("Other masters are running with a log: "
                     + running.entrySet().stream()
@@ -139,11 +139,16 @@ final class DisasterRecovery {
     }
 
     private void startGeneration(
-            OfflineLog log, ClusterState state, long highestKnown, List<Endpoint> voters, String kind, String what)
+            OfflineLog log,
+            ClusterState state,
+            long highestKnown,
+            List<HostPort> voters,
+            String kind,
+            String description)
             throws RaftStartException, IOException {
         long now = System.currentTimeMillis();
         long generation = log.nextGeneration(highestKnown, masters(), now);
-        String text = "master " + settings.name() + " " + what + ", and starts generation " + generation;
+        String text = "master " + settings.name() + " " + description + ", and starts generation " + generation;
         TreeMap<String, String> details = new TreeMap<>(Map.of(
                 "master", settings.name(), "generation", String.valueOf(generation), "voters", voters.toString()));
         AuditEvent event = new AuditEvent(generation, now, "", 0, kind, operator, text, details);
@@ -151,9 +156,9 @@ final class DisasterRecovery {
         out.println("The " + text + ".");
     }
 
-    private void printMoved(@Nullable Path aside) {
-        if (aside != null) {
-            out.println("The previous log was moved to " + aside + ".");
+    private void printMoved(@Nullable Path archivePath) {
+        if (archivePath != null) {
+            out.println("The previous log was moved to " + archivePath + ".");
         }
     }
 
@@ -161,12 +166,12 @@ final class DisasterRecovery {
         private ClusterState state = ClusterState.empty();
 
         @Override
-        public void snapshot(byte[] snapshot) throws IOException {
+        public void onSnapshot(byte[] snapshot) throws IOException {
             state = codec.state(snapshot);
         }
 
         @Override
-        public void entry(long index, byte[] entry) throws IOException {
+        public void onEntry(long index, byte[] entry) throws IOException {
             state = codec.entry(entry).applyTo(state, index);
         }
     }

@@ -38,7 +38,7 @@ final class DnsServerCollector extends Collector {
                 List.of("rate-limit-slipped"), (double) counts.dropped().rateSlipped());
         unanswered.addMetric(List.of("overload"), (double) counts.dropped().overloadDropped());
         unanswered.addMetric(List.of("send-failure"), (double) counts.dropped().sendFailures());
-        unanswered.addMetric(List.of("connections"), (double) counts.dropped().tcpRefused());
+        unanswered.addMetric(List.of("connections"), (double) counts.dropped().tcpRejected());
         CounterMetricFamily transfers = new CounterMetricFamily(
                 "ha_dns_transfers",
                 "transfers of the zone: full, incremental, failed, refused, bad-signature",
@@ -46,22 +46,22 @@ final class DnsServerCollector extends Collector {
         transfers.addMetric(List.of("full"), (double) counts.transfers().full());
         transfers.addMetric(List.of("incremental"), (double) counts.transfers().incremental());
         transfers.addMetric(List.of("failed"), (double) counts.transfers().failed());
-        transfers.addMetric(List.of("refused"), (double) counts.transfers().refused());
+        transfers.addMetric(List.of("refused"), (double) counts.transfers().rejected());
         transfers.addMetric(List.of("bad-signature"), (double) counts.badSignatures());
         GaugeMetricFamily serial = new GaugeMetricFamily(
                 "ha_dns_serial",
                 "the serial number at which it answers, the index of the log's entry by which the zone changed last",
                 List.of("zone"));
         server.serials().forEach((zone, number) -> serial.addMetric(List.of(zone), (double) number));
-        GaugeMetricFamily behind = new GaugeMetricFamily(
+        GaugeMetricFamily secondaryBehind = new GaugeMetricFamily(
                 "ha_dns_secondary_behind",
                 "1 where a secondary hasn't acknowledged the newest change, otherwise 0",
                 List.of("zone", "secondary"));
         for (SecondaryState secondary : server.secondaries()) {
-            behind.addMetric(
+            secondaryBehind.addMetric(
                     List.of(secondary.zone(), secondary.address().toString()),
-                    secondary.acknowledgedSerial() == secondary.wantedSerial() ? 0 : 1);
+                    secondary.acknowledgedSerial() == secondary.desiredSerial() ? 0 : 1);
         }
-        return new ArrayList<>(List.of(queries, responses, unanswered, transfers, serial, behind));
+        return new ArrayList<>(List.of(queries, responses, unanswered, transfers, serial, secondaryBehind));
     }
 }

@@ -16,130 +16,131 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.haarbiter.admin.Act;
-import org.haarbiter.admin.Acts;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.DnsView;
-import org.haarbiter.admin.EndpointGroupView;
-import org.haarbiter.admin.EndpointsView;
-import org.haarbiter.admin.GroupSummary;
-import org.haarbiter.admin.GroupView;
-import org.haarbiter.admin.LogView;
-import org.haarbiter.admin.MasterView;
-import org.haarbiter.admin.MastersView;
-import org.haarbiter.admin.NamesView;
-import org.haarbiter.admin.PlanView;
-import org.haarbiter.admin.ReportView;
-import org.haarbiter.admin.SiteSummary;
-import org.haarbiter.admin.SiteView;
-import org.haarbiter.admin.StatusView;
-import org.haarbiter.admin.WhyView;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AdminCommandBinder;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MasterView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.PlanView;
+import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteSummary;
+import org.haarbiter.common.api.SiteView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
-import org.haarbiter.master.admin.GroupLines;
-import org.haarbiter.master.admin.MasterFacts;
-import org.haarbiter.master.admin.Requests;
-import org.haarbiter.master.admin.SiteReading;
+import org.haarbiter.master.admin.CommandTranslator;
+import org.haarbiter.master.admin.GroupSummaryCache;
+import org.haarbiter.master.admin.MasterInfo;
+import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.acts.Command;
+import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.dns.DnsPublisher;
 import org.haarbiter.master.loop.MasterLoop;
-import org.haarbiter.master.names.NamePublisher;
 import org.haarbiter.master.raft.NotLeaderException;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /** Answers the admin API from the loop and the log. */
 final class LoopBackend implements AdminBackend, AutoCloseable {
     /** The most entries that are read with their evidence. Such an entry takes a kilobyte or more, and a master's heap is small. */
-    private static final int MOST_WHOLE_ENTRIES = 5_000;
+    private static final int MAX_FULL_EVENTS = 5_000;
 
     /** How long a picture waits for the switch log's files. Without them it lacks proofs, and the next picture has them. */
-    private static final long PROOFS_MILLIS = 100;
+    private static final long INDEX_WAIT_MILLIS = 100;
 
     /** The most entries that are read without their evidence, cut down to what a report needs. */
-    private static final int MOST_ENTRIES = 20_000;
+    private static final int MAX_STRIPPED_EVENTS = 20_000;
 
     private final MasterNode node;
     private final MasterSettings settings;
-    private final MasterChanges changes;
-    private final Proofs proofs;
-    private final GroupLines lines = new GroupLines();
-    private final Picture<StatusView> fleet;
-    private final ConcurrentHashMap<String, Picture<SiteView>> sites = new ConcurrentHashMap<>();
+    private final RaftMembershipService membership;
+    private final LastSwitchIndex lastSwitches;
+    private final GroupSummaryCache summaryCache = new GroupSummaryCache();
+    private final FleetStatusCache<StatusView> fleetCache;
+    private final ConcurrentHashMap<String, FleetStatusCache<SiteView>> siteCaches = new ConcurrentHashMap<>();
 
     /** Makes what is about all groups and needs no arbiter. */
-    private final ScheduledExecutorService pictures = Executors.newSingleThreadScheduledExecutor(task -> {
+    private final ScheduledExecutorService viewExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
         Thread thread = new Thread(task, "picture");
         thread.setDaemon(true);
         return thread;
     });
 
     /** The newest reading of proofs. Only the thread of the pictures uses it. */
-    private CompletableFuture<?> proving = CompletableFuture.completedFuture(null);
+    private CompletableFuture<?> indexUpdate = CompletableFuture.completedFuture(null);
 
     /** The newest status of the fleet that this master made as the leader; null if it has made none since it became the leader. */
     private volatile @Nullable StatusView leaderStatus;
 
     /** Reads the files of the switch log: one question at a time, so that many don't fill the memory. */
-    private final ThreadPoolExecutor files =
+    private final ThreadPoolExecutor auditReader =
             new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), task -> {
                 Thread thread = new Thread(task, "switch-log-reader");
                 thread.setDaemon(true);
                 return thread;
             });
 
-    LoopBackend(MasterNode node, MasterSettings settings, MasterChanges changes) {
+    LoopBackend(MasterNode node, MasterSettings settings, RaftMembershipService membership) {
         this.node = node;
         this.settings = settings;
-        this.changes = changes;
-        files.allowCoreThreadTimeOut(true);
-        this.proofs = new Proofs(node.history());
-        this.fleet = new Picture<>(node.loop(), this::drawFleet, pictures);
-        Picture<Boolean> renewal = new Picture<>(node.loop(), this::renewLines, pictures);
+        this.membership = membership;
+        auditReader.allowCoreThreadTimeOut(true);
+        this.lastSwitches = new LastSwitchIndex(node.history());
+        this.fleetCache = new FleetStatusCache<>(node.loop(), this::fleetViewBuilder, viewExecutor);
+        FleetStatusCache<Boolean> refreshCache =
+                new FleetStatusCache<>(node.loop(), this::summaryRefresher, viewExecutor);
         // One that fails finds the master overloaded. The next picture then reads the groups itself.
-        var unused = pictures.scheduleWithFixedDelay(
-                () -> node.loop().look(GroupLines::kept).thenAccept(kept -> {
-                    if (!leading()) {
+        var unused = viewExecutor.scheduleWithFixedDelay(
+                () -> node.loop().queryLowPriority(GroupSummaryCache::isEnabled).thenAccept(cacheEnabled -> {
+                    if (!isLeader()) {
                         leaderStatus = null;
                         return;
                     }
                     // For the metric of problems. Right after the renewal it only reads the groups that have problems.
-                    var unusedStatus = (kept ? renewal.get() : CompletableFuture.completedFuture(true))
-                            .thenCompose(renewed -> fleet.get());
+                    var unusedStatus = (cacheEnabled ? refreshCache.get() : CompletableFuture.completedFuture(true))
+                            .thenCompose(refreshed -> fleetCache.get());
                 }),
-                GroupLines.RENEW_SECONDS,
-                GroupLines.RENEW_SECONDS,
+                GroupSummaryCache.REFRESH_SECONDS,
+                GroupSummaryCache.REFRESH_SECONDS,
                 TimeUnit.SECONDS);
     }
 
-    /** The status of the fleet, at most about {@link GroupLines#RENEW_SECONDS} old; null unless this master leads. Any thread. */
+    /** The status of the fleet, at most about {@link GroupSummaryCache#REFRESH_SECONDS} old; null unless this master leads. Any thread. */
     @Nullable
     StatusView leaderStatus() {
-        return leading() ? leaderStatus : null;
+        return isLeader() ? leaderStatus : null;
     }
 
     /** Reads every group anew, also while nobody looks: the first who does mustn't wait for that. */
-    private Picture.Drawing<Boolean> renewLines(long term) {
-        MasterFacts facts = facts(term);
-        return new Picture.Drawing<>() {
+    private FleetStatusCache.Builder<Boolean> summaryRefresher(long term) {
+        MasterInfo masterInfo = masterInfo(term);
+        return new FleetStatusCache.Builder<>() {
             @Override
-            public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
-                if (arbiter.knows(group)) {
-                    var unused = lines.renew(arbiter, facts, group, nowNanos, wallMillis);
+            public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
+                if (arbiter.isKnownGroup(group)) {
+                    var unused = summaryCache.refresh(arbiter, masterInfo, group, nowNanos, timestampMillis);
                 }
             }
 
             @Override
-            public Boolean whole(Arbiter arbiter, long nowNanos, long wallMillis) {
-                lines.keepKnown(arbiter);
+            public Boolean build(Arbiter arbiter, long nowNanos, long timestampMillis) {
+                summaryCache.evictUnknown(arbiter);
                 return true;
             }
         };
@@ -147,208 +148,229 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     /** A question to the arbiter on its own thread. */
     @FunctionalInterface
-    private interface Question<T> {
-        T answer(Arbiter arbiter, MasterFacts facts, long nowNanos, long wallMillis) throws AdminException;
+    private interface Query<T> {
+        T run(Arbiter arbiter, MasterInfo masterInfo, long nowNanos, long timestampMillis) throws AdminException;
     }
 
     @Override
     public CompletableFuture<StatusView> status(boolean local) {
-        return shared(local, fleet::get);
+        return getCached(local, fleetCache::get);
     }
 
-    private <T> CompletableFuture<T> shared(boolean local, Supplier<CompletableFuture<T>> picture) {
-        CompletableFuture<T> answer = new CompletableFuture<>();
+    private <T> CompletableFuture<T> getCached(boolean local, Supplier<CompletableFuture<T>> cache) {
+        CompletableFuture<T> future = new CompletableFuture<>();
         node.loop()
-                .look(Arbiter::leading)
+                .queryLowPriority(Arbiter::isLeader)
                 .thenComposeAsync(
-                        leads -> leads || local
-                                ? picture.get()
+                        isLeader -> isLeader || local
+                                ? cache.get()
                                 : CompletableFuture.failedFuture(
                                         notLeader(node.log().leader())),
-                        pictures)
-                .whenComplete((view, failure) -> finish(answer, view, failure));
-        return answer;
+                        viewExecutor)
+                .whenComplete((view, failure) -> complete(future, view, failure));
+        return future;
     }
 
-    private Picture.Drawing<StatusView> drawFleet(long term) {
-        MasterFacts facts = facts(term);
+    private FleetStatusCache.Builder<StatusView> fleetViewBuilder(long term) {
+        MasterInfo masterInfo = masterInfo(term);
         ClusterState state = node.loop().state();
-        if (proofs.behind(state) && proving.isDone()) {
+        if (lastSwitches.isBehind(state) && indexUpdate.isDone()) {
             // As a stage it fails, and doesn't throw, where the reader is overloaded. hactl why tells of files that
             // can't be read.
-            proving = CompletableFuture.completedFuture(state)
-                    .thenApplyAsync(known -> answer(() -> readProofs(known, facts)), files);
-            var unused = proving.handle((done, failure) -> true)
-                    .completeOnTimeout(false, PROOFS_MILLIS, TimeUnit.MILLISECONDS)
+            indexUpdate = CompletableFuture.completedFuture(state)
+                    .thenApplyAsync(
+                            current -> callUnchecked(() -> updateSwitchIndex(current, masterInfo)), auditReader);
+            var unused = indexUpdate
+                    .handle((done, failure) -> true)
+                    .completeOnTimeout(false, INDEX_WAIT_MILLIS, TimeUnit.MILLISECONDS)
                     .join();
         }
         List<GroupSummary> groups = new ArrayList<>();
-        List<SiteSummary> summaries = SiteReading.summaries(state);
-        return new Picture.Drawing<>() {
+        List<SiteSummary> summaries = SiteViewBuilder.summaries(state);
+        return new FleetStatusCache.Builder<>() {
             @Override
-            public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
-                if (arbiter.knows(group)) {
-                    groups.add(lines.of(arbiter, facts, group, nowNanos, wallMillis));
+            public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
+                if (arbiter.isKnownGroup(group)) {
+                    groups.add(summaryCache.get(arbiter, masterInfo, group, nowNanos, timestampMillis));
                 }
             }
 
             @Override
-            public StatusView whole(Arbiter arbiter, long nowNanos, long wallMillis) {
-                StatusView status = Views.status(arbiter, facts, groups, summaries, nowNanos, wallMillis);
-                leaderStatus = arbiter.leading() ? status : null;
+            public StatusView build(Arbiter arbiter, long nowNanos, long timestampMillis) {
+                StatusView status = Views.status(arbiter, masterInfo, groups, summaries, nowNanos, timestampMillis);
+                leaderStatus = arbiter.isLeader() ? status : null;
                 return status;
             }
         };
     }
 
-    private Proofs readProofs(ClusterState state, MasterFacts facts) throws IOException {
-        proofs.read(state, facts);
-        return proofs;
+    private LastSwitchIndex updateSwitchIndex(ClusterState state, MasterInfo masterInfo) throws IOException {
+        lastSwitches.catchUp(state, masterInfo);
+        return lastSwitches;
     }
 
     @Override
     public void close() {
-        pictures.shutdownNow();
-        files.shutdownNow();
+        viewExecutor.shutdownNow();
+        auditReader.shutdownNow();
     }
 
     @Override
     public CompletableFuture<GroupView> group(String name, boolean local) {
-        return ask(local, (arbiter, facts, now, wall) -> Views.group(arbiter, facts, name, now, wall));
+        return runQuery(
+                local,
+                (arbiter, masterInfo, now, wallMillis) -> Views.group(arbiter, masterInfo, name, now, wallMillis));
     }
 
     @Override
-    public CompletableFuture<WhyView> why(String name, boolean local) {
-        record Reasons(WhyView view, Known known) {}
+    public CompletableFuture<WhyView> explain(String name, boolean local) {
+        record Explained(WhyView view, QueryContext context) {}
 
-        return ask(
+        return runQuery(
                         local,
-                        (arbiter, facts, now, wall) -> new Reasons(
-                                Views.why(arbiter, facts, name, now, wall), new Known(arbiter.state(), facts, wall)))
+                        (arbiter, masterInfo, now, wallMillis) -> new Explained(
+                                Views.explain(arbiter, masterInfo, name, now, wallMillis),
+                                new QueryContext(arbiter.state(), masterInfo, wallMillis)))
                 .thenApplyAsync(
-                        reasons -> answer(() -> reasons.view()
-                                .withProved(readProofs(
-                                                reasons.known().state(),
-                                                reasons.known().facts())
-                                        .of(name))),
-                        files);
+                        explained -> callUnchecked(() -> explained
+                                .view()
+                                .withLastSwitch(updateSwitchIndex(
+                                                explained.context().state(),
+                                                explained.context().masterInfo())
+                                        .get(name))),
+                        auditReader);
     }
 
     @Override
     public CompletableFuture<PlanView> plan(PlanQuery query) {
-        return ask(false, (arbiter, facts, now, wall) -> Views.plan(arbiter, facts, query, node::namesOf, now, wall));
+        return runQuery(
+                false,
+                (arbiter, masterInfo, now, wallMillis) ->
+                        Views.plan(arbiter, masterInfo, query, node::desiredRecords, now, wallMillis));
     }
 
     @Override
     public CompletableFuture<SiteView> site(String name, boolean local) {
-        return shared(
+        return getCached(
                 local,
-                () -> answer(() -> {
-                    SiteReading.checkKnown(node.loop().state(), name);
-                    return sites.computeIfAbsent(
-                                    name, site -> new Picture<>(node.loop(), term -> drawSite(site), pictures))
+                () -> callUnchecked(() -> {
+                    SiteViewBuilder.requireSite(node.loop().state(), name);
+                    return siteCaches
+                            .computeIfAbsent(
+                                    name,
+                                    site -> new FleetStatusCache<>(
+                                            node.loop(), term -> siteViewBuilder(site), viewExecutor))
                             .get();
                 }));
     }
 
-    private static Picture.Drawing<SiteView> drawSite(String site) {
+    private static FleetStatusCache.Builder<SiteView> siteViewBuilder(String site) {
         List<SiteView.GroupMove> moves = new ArrayList<>();
-        return new Picture.Drawing<>() {
+        return new FleetStatusCache.Builder<>() {
             @Override
-            public void add(Arbiter arbiter, String group, long nowNanos, long wallMillis) {
-                SiteView.GroupMove move = SiteReading.move(arbiter, site, group, nowNanos, wallMillis);
+            public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
+                SiteView.GroupMove move = SiteViewBuilder.groupMove(arbiter, site, group, nowNanos, timestampMillis);
                 if (move != null) {
                     moves.add(move);
                 }
             }
 
             @Override
-            public SiteView whole(Arbiter arbiter, long nowNanos, long wallMillis) {
-                return SiteReading.view(arbiter.state(), site, moves);
+            public SiteView build(Arbiter arbiter, long nowNanos, long timestampMillis) {
+                return SiteViewBuilder.build(arbiter.state(), site, moves);
             }
         };
     }
 
     @Override
-    public CompletableFuture<DnsView> dns(@Nullable String group, boolean readNow, boolean local) {
-        CompletableFuture<Void> read =
-                readNow ? node.readNames(group == null ? "" : group) : CompletableFuture.completedFuture(null);
-        return read.thenCompose(nothing -> ask(
+    public CompletableFuture<DnsView> dns(@Nullable String group, boolean verifyNow, boolean local) {
+        CompletableFuture<Void> verification =
+                verifyNow ? node.verifyDns(group == null ? "" : group) : CompletableFuture.completedFuture(null);
+        return verification
+                .thenCompose(ignored -> runQuery(
                         local,
-                        (arbiter, facts, now, wall) -> new Known(Views.stateWithNames(arbiter, group), facts, wall)))
-                .thenApplyAsync(known -> Views.dns(known.state(), known.facts(), group), pictures);
+                        (arbiter, masterInfo, now, wallMillis) ->
+                                new QueryContext(Views.stateForDns(arbiter, group), masterInfo, wallMillis)))
+                .thenApplyAsync(context -> Views.dns(context.state(), context.masterInfo(), group), viewExecutor);
     }
 
     @Override
     public CompletableFuture<EndpointsView> endpoints(boolean local) {
-        return ask(local, (arbiter, facts, now, wall) -> Views.endpoints(arbiter, facts, now));
+        return runQuery(local, (arbiter, masterInfo, now, wallMillis) -> Views.endpoints(arbiter, masterInfo, now));
     }
 
     @Override
     public CompletableFuture<EndpointGroupView> endpointGroup(String name, boolean local) {
-        return ask(local, (arbiter, facts, now, wall) -> Views.endpointGroup(arbiter, facts, name, now));
+        return runQuery(
+                local, (arbiter, masterInfo, now, wallMillis) -> Views.endpointGroup(arbiter, masterInfo, name, now));
     }
 
     @Override
-    public CompletableFuture<LogView> log(LogQuery query, boolean local) {
-        return ask(local, (arbiter, facts, now, wall) -> new Known(arbiter.state(), facts, wall))
+    public CompletableFuture<AuditLogView> auditLog(LogQuery query, boolean local) {
+        return runQuery(
+                        local,
+                        (arbiter, masterInfo, now, wallMillis) ->
+                                new QueryContext(arbiter.state(), masterInfo, wallMillis))
                 .thenApplyAsync(
-                        known -> answer(
-                                () -> Views.log(past(query, known.state()), known.state(), known.facts(), query)),
-                        files);
+                        context -> callUnchecked(() -> Views.auditLog(
+                                loadEvents(query, context.state()), context.state(), context.masterInfo(), query)),
+                        auditReader);
     }
 
     /** The newest entries of all groups are in the state. Of one group, or of a time, more may be in the files. */
-    private List<AuditEvent> past(LogQuery query, ClusterState state) throws IOException {
+    private List<AuditEvent> loadEvents(LogQuery query, ClusterState state) throws IOException {
         String group = query.group();
-        if (query.afterIndex() > 0 || (group == null && query.sinceWallMillis() == 0)) {
-            return state.recent();
+        if (query.afterIndex() > 0 || (group == null && query.sinceMillis() == 0)) {
+            return state.recentEvents();
         }
-        return group != null && query.sinceWallMillis() == 0
-                ? node.history().of(group, state, MOST_WHOLE_ENTRIES)
+        return group != null && query.sinceMillis() == 0
+                ? node.history().readGroup(group, state, MAX_FULL_EVENTS)
                 : node.history()
-                        .since(
-                                query.sinceWallMillis(),
+                        .readSince(
+                                query.sinceMillis(),
                                 state,
-                                event -> isOf(event, group) ? event : null,
-                                MOST_WHOLE_ENTRIES)
+                                event -> matchesGroup(event, group) ? event : null,
+                                MAX_FULL_EVENTS)
                         .events();
     }
 
     @Override
     public CompletableFuture<ReportView> report(
-            @Nullable String group, @Nullable String site, long sinceWallMillis, boolean local) {
-        return ask(local, (arbiter, facts, now, wall) -> new Known(arbiter.state(), facts, wall))
+            @Nullable String group, @Nullable String site, long sinceMillis, boolean local) {
+        return runQuery(
+                        local,
+                        (arbiter, masterInfo, now, wallMillis) ->
+                                new QueryContext(arbiter.state(), masterInfo, wallMillis))
                 .thenApplyAsync(
-                        known -> answer(() -> {
-                            AuditHistory.Past past = node.history()
-                                    .since(
-                                            sinceWallMillis,
-                                            known.state(),
-                                            event -> isOf(event, group) ? Views.reported(event) : null,
-                                            MOST_ENTRIES);
+                        context -> callUnchecked(() -> {
+                            AuditHistory.Range range = node.history()
+                                    .readSince(
+                                            sinceMillis,
+                                            context.state(),
+                                            event -> matchesGroup(event, group) ? Views.stripEvidence(event) : null,
+                                            MAX_STRIPPED_EVENTS);
                             return Views.report(
-                                    past.events(),
-                                    known.state(),
-                                    known.facts(),
+                                    range.events(),
+                                    context.state(),
+                                    context.masterInfo(),
                                     group,
                                     site,
-                                    past.fromWallMillis(),
-                                    known.wallMillis());
+                                    range.fromMillis(),
+                                    context.timestampMillis());
                         }),
-                        files);
+                        auditReader);
     }
 
     /** The inputs of an answer that reads files, and is therefore made off the loop's thread. */
-    private record Known(ClusterState state, MasterFacts facts, long wallMillis) {}
+    private record QueryContext(ClusterState state, MasterInfo masterInfo, long timestampMillis) {}
 
-    private static boolean isOf(AuditEvent event, @Nullable String group) {
+    private static boolean matchesGroup(AuditEvent event, @Nullable String group) {
         return group == null || event.group().equals(group);
     }
 
-    private static <T> T answer(Callable<T> question) {
+    private static <T> T callUnchecked(Callable<T> task) {
         try {
-            return question.call();
+            return task.call();
         } catch (IOException e) {
             throw new CompletionException(new AdminException(
                     AdminException.Kind.FAULT,
@@ -361,92 +383,93 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<MastersView> masters(boolean local) {
-        return ask(local, (arbiter, facts, now, wall) -> Views.masters(facts));
+        return runQuery(local, (arbiter, masterInfo, now, wallMillis) -> Views.masters(masterInfo));
     }
 
     @Override
     public CompletableFuture<Backup> backup(boolean local) {
-        if (!local && !leading()) {
+        if (!local && !isLeader()) {
             return CompletableFuture.failedFuture(notLeader(node.log().leader()));
         }
-        CompletableFuture<Backup> answer = new CompletableFuture<>();
-        node.backup(local).whenComplete((backup, failure) -> finish(answer, backup, failure));
-        return answer;
+        CompletableFuture<Backup> future = new CompletableFuture<>();
+        node.backup(local).whenComplete((backup, failure) -> complete(future, backup, failure));
+        return future;
     }
 
     @Override
-    public boolean leading() {
-        Endpoint leader = node.log().leader();
-        return leader != null && leader.equals(settings.own().raft());
+    public boolean isLeader() {
+        HostPort leader = node.log().leader();
+        return leader != null && leader.equals(settings.self().raft());
     }
 
-    private <T> CompletableFuture<T> ask(boolean local, Question<T> question) {
-        CompletableFuture<T> answer = new CompletableFuture<>();
+    private <T> CompletableFuture<T> runQuery(boolean local, Query<T> query) {
+        CompletableFuture<T> future = new CompletableFuture<>();
         node.loop()
-                .look(arbiter -> {
+                .queryLowPriority(arbiter -> {
                     try {
-                        if (!local && !arbiter.leading()) {
+                        if (!local && !arbiter.isLeader()) {
                             throw notLeader(node.log().leader());
                         }
-                        return question.answer(
-                                arbiter, facts(arbiter.term()), Ticker.SYSTEM.nanos(), System.currentTimeMillis());
+                        return query.run(
+                                arbiter, masterInfo(arbiter.term()), Ticker.SYSTEM.nanos(), System.currentTimeMillis());
                     } catch (AdminException e) {
                         throw new CompletionException(e);
                     }
                 })
-                .whenComplete((value, failure) -> finish(answer, value, failure));
-        return answer;
+                .whenComplete((value, failure) -> complete(future, value, failure));
+        return future;
     }
 
-    private <T> void finish(CompletableFuture<T> answer, @Nullable T value, @Nullable Throwable failure) {
+    private <T> void complete(CompletableFuture<T> future, @Nullable T value, @Nullable Throwable failure) {
         if (failure == null && value != null) {
-            answer.complete(value);
+            future.complete(value);
             return;
         }
         Throwable cause =
                 failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
         if (cause instanceof AdminException) {
-            answer.completeExceptionally(cause);
+            future.completeExceptionally(cause);
         } else if (cause instanceof NotLeaderException notLeader) {
-            answer.completeExceptionally(notLeader(notLeader.leader()));
+            future.completeExceptionally(notLeader(notLeader.leader()));
         } else if (cause instanceof RejectedExecutionException) {
-            answer.completeExceptionally(
+            future.completeExceptionally(
                     new AdminException(AdminException.Kind.OVERLOADED, String.valueOf(cause.getMessage())));
         } else {
-            answer.completeExceptionally(cause == null ? new IllegalStateException("no answer") : cause);
+            future.completeExceptionally(cause == null ? new IllegalStateException("no answer") : cause);
         }
     }
 
-    private AdminException notLeader(@Nullable Endpoint leader) {
-        MasterSettings.Addresses known =
+    private AdminException notLeader(@Nullable HostPort leader) {
+        MasterSettings.Addresses addresses =
                 leader == null ? null : settings.masters().get(settings.nameOf(leader));
-        return AdminException.notLeader(known == null ? null : known.admin());
+        return AdminException.notLeader(addresses == null ? null : addresses.admin());
     }
 
-    private MasterFacts facts(long term) {
-        Endpoint leader = node.log().leader();
+    private MasterInfo masterInfo(long term) {
+        HostPort leader = node.log().leader();
         String leaderName = "";
         List<MasterView> masters = new ArrayList<>();
-        for (Endpoint member : node.log().members()) {
+        for (HostPort member : node.log().members()) {
             String name = settings.nameOf(member);
-            MasterSettings.Addresses known = settings.masters().get(name);
-            boolean leads = member.equals(leader);
-            if (leads) {
+            MasterSettings.Addresses addresses = settings.masters().get(name);
+            boolean isLeader = member.equals(leader);
+            if (isLeader) {
                 leaderName = name;
             }
-            boolean reached = member.equals(settings.own().raft()) || node.log().reaches(member);
+            boolean reachable =
+                    member.equals(settings.self().raft()) || node.log().isConnected(member);
             masters.add(new MasterView(
                     name,
                     member.toString(),
-                    known == null ? "" : known.agents().toString(),
-                    known == null ? "" : known.admin().toString(),
-                    leads ? "leader" : reached ? "follower" : "unreachable",
-                    leads || reached
+                    addresses == null ? "" : addresses.agents().toString(),
+                    addresses == null ? "" : addresses.admin().toString(),
+                    isLeader ? "leader" : reachable ? "follower" : "unreachable",
+                    isLeader || reachable
                             ? ""
                             : "no connection from " + settings.name()
                                     + " (start it, or look at its log and at the network)"));
         }
-        return new MasterFacts(
+        return new MasterInfo(
                 settings.clusterId(),
                 settings.name(),
                 leaderName,
@@ -454,128 +477,135 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 node.loop().appliedIndex(),
                 masters,
                 node.dates(),
-                new MasterFacts.Zone(
-                        settings.names() == null
-                                ? ""
-                                : settings.names().provider().zone(),
-                        node.zoneKeptBy(),
-                        settings.names() == null
+                new MasterInfo.Zone(
+                        settings.dns() == null ? "" : settings.dns().provider().zone(),
+                        node.dnsProviderName(),
+                        settings.dns() == null
                                 ? DnsView.Provider.NONE
-                                : settings.names().providerView(),
+                                : settings.dns().providerView(),
                         node.nameTemplates(),
                         settings.sitesByRegion(),
-                        this::names),
-                proofs::of,
+                        this::dnsStatus),
+                lastSwitches::get,
                 node::groupProblems,
                 node.statusProblems());
     }
 
-    private @Nullable NamesView names(String group) {
-        NamePublisher.NamesStatus status = node.names(group);
+    private @Nullable DnsNamesView dnsStatus(String group) {
+        DnsPublisher.PublishStatus status = node.dnsStatus(group);
         return status == null
                 ? null
-                : Views.names(
-                        status.wanted(), status.served(), status.detail(), status.readings(), status.wallMillis());
+                : Views.dnsNames(
+                        status.desired(), status.served(), status.detail(), status.results(), status.timestampMillis());
     }
 
     @Override
-    public CompletableFuture<CommandResult> judge(Act act) {
-        if (act instanceof Act.OfMaster || act instanceof Act.RepairDns) {
+    public CompletableFuture<CommandResult> validate(AdminCommand request) {
+        if (request instanceof AdminCommand.MasterScoped || request instanceof AdminCommand.RepairDns) {
             return CompletableFuture.failedFuture(new AdminException(
                     AdminException.Kind.BAD_REQUEST,
-                    Acts.word(act) + " has no plan (must be an act on groups, sites, names or endpoints)"));
+                    AdminCommandBinder.action(request)
+                            + " has no plan (must be an act on groups, sites, names or endpoints)"));
         }
-        return checked(
-                act,
-                command -> ask(false, (arbiter, facts, now, wall) -> Views.judged(arbiter.judge(command, now, wall))));
+        return withDnsCheck(
+                request,
+                command -> runQuery(
+                        false,
+                        (arbiter, masterInfo, now, wallMillis) ->
+                                Views.dryRunResult(arbiter.validate(command, now, wallMillis))));
     }
 
     @Override
-    public CompletableFuture<CommandResult> command(Act act) {
-        if (act instanceof Act.OfMaster || act instanceof Act.RepairDns) {
-            return leading()
-                    ? byThisMaster(act)
+    public CompletableFuture<CommandResult> execute(AdminCommand request) {
+        if (request instanceof AdminCommand.MasterScoped || request instanceof AdminCommand.RepairDns) {
+            return isLeader()
+                    ? executeLocally(request)
                     : CompletableFuture.failedFuture(notLeader(node.log().leader()));
         }
-        return checked(act, command -> node.loop().command(command).thenApply(judged -> result(command, judged)));
+        return withDnsCheck(
+                request,
+                command -> node.loop().submitCommand(command).thenApply(validated -> toResult(command, validated)));
     }
 
     /** Carries out a command that the decision thread doesn't judge: a DNS repair, or a change of masters. */
-    private CompletableFuture<CommandResult> byThisMaster(Act act) {
-        if (act instanceof Act.RepairDns repair) {
+    private CompletableFuture<CommandResult> executeLocally(AdminCommand request) {
+        if (request instanceof AdminCommand.RepairDns repair) {
             return repairDns(repair);
         }
-        Endpoint master;
+        HostPort master;
         try {
-            master = Endpoint.parse(((Act.OfMaster) act).member());
+            master = HostPort.parse(((AdminCommand.MasterScoped) request).member());
         } catch (IllegalArgumentException e) {
             return CompletableFuture.failedFuture(new AdminException(
                     AdminException.Kind.BAD_REQUEST, "member: " + e.getMessage() + ": the master's Raft address", e));
         }
-        if (act instanceof Act.AddMaster) {
-            return changes.add(act.by(), act.reason(), master);
+        if (request instanceof AdminCommand.AddMaster) {
+            return membership.add(request.by(), request.reason(), master);
         }
-        return act instanceof Act.RemoveMaster
-                ? changes.remove(act.by(), act.reason(), master)
-                : changes.transfer(act.by(), act.reason(), master);
+        return request instanceof AdminCommand.RemoveMaster
+                ? membership.remove(request.by(), request.reason(), master)
+                : membership.transferLeadership(request.by(), request.reason(), master);
     }
 
     /** Overtakes newer epochs in the zone, one command at a time, and sends the names again. Fails if any command is rejected. */
-    private CompletableFuture<CommandResult> repairDns(Act.RepairDns repair) {
+    private CompletableFuture<CommandResult> repairDns(AdminCommand.RepairDns repair) {
         String group = repair.group() == null ? "" : repair.group();
         List<String> rejections = new ArrayList<>();
         CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
-        for (Command command : node.commandsToOvertakeDns(group, repair.by(), repair.reason())) {
-            done = done.thenCompose(previous -> node.loop().command(command)).thenAccept(judged -> {
-                if (judged.outcome().entry() == null) {
-                    rejections.add(judged.outcome().sentence());
-                }
-            });
+        for (Command command : node.dnsEpochRepairCommands(group, repair.by(), repair.reason())) {
+            done = done.thenCompose(previous -> node.loop().submitCommand(command))
+                    .thenAccept(validated -> {
+                        if (validated.outcome().entry() == null) {
+                            rejections.add(validated.outcome().message());
+                        }
+                    });
         }
-        CompletableFuture<CommandResult> answer = new CompletableFuture<>();
-        done.thenApply(nothing -> {
-                    CommandResult sent = node.repairNames(group);
-                    return rejections.isEmpty() ? sent : new CommandResult(false, String.join("; ", rejections), 0, 0);
+        CompletableFuture<CommandResult> future = new CompletableFuture<>();
+        done.thenApply(ignored -> {
+                    CommandResult repairResult = node.repairDns(group);
+                    return rejections.isEmpty()
+                            ? repairResult
+                            : new CommandResult(false, String.join("; ", rejections), 0, 0);
                 })
-                .whenComplete((result, failure) -> finish(answer, result, failure));
-        return answer;
+                .whenComplete((result, failure) -> complete(future, result, failure));
+        return future;
     }
 
     /** Hands an act's command on, unless the DNS stands against the names in it. */
-    private CompletableFuture<CommandResult> checked(
-            Act act, Function<Command, CompletableFuture<CommandResult>> next) {
+    private CompletableFuture<CommandResult> withDnsCheck(
+            AdminCommand request, Function<Command, CompletableFuture<CommandResult>> next) {
         Command command;
         try {
-            command = Requests.command(act);
+            command = CommandTranslator.translate(request);
         } catch (AdminException e) {
             return CompletableFuture.failedFuture(e);
         }
-        CompletableFuture<CommandResult> answer = new CompletableFuture<>();
-        namesProblem(command)
+        CompletableFuture<CommandResult> future = new CompletableFuture<>();
+        dnsProblem(command)
                 .thenCompose(problem -> problem.isEmpty()
                         ? next.apply(command)
                         : CompletableFuture.completedFuture(new CommandResult(false, problem, 0, 0)))
-                .whenComplete((result, failure) -> finish(answer, result, failure));
-        return answer;
+                .whenComplete((result, failure) -> complete(future, result, failure));
+        return future;
     }
 
     /** Why the DNS can't have the names that a command sets; empty if it can. */
-    private CompletableFuture<String> namesProblem(Command command) {
+    private CompletableFuture<String> dnsProblem(Command command) {
         if (command instanceof Command.SetRecords set && !set.records().values().isEmpty()) {
             return node.recordsProblem(set.records());
         }
-        String named =
-                command instanceof Command.SetClass set && !set.trafficClass().equals(TrafficClass.REMOVED)
-                        ? set.name()
-                        : command instanceof Command.SetEndpoints set ? set.name() : "";
+        String dnsName = command instanceof Command.SetTrafficClass set
+                        && !set.trafficClass().equals(TrafficClass.REMOVED)
+                ? set.name()
+                : command instanceof Command.SetEndpoints set ? set.name() : "";
         return CompletableFuture.completedFuture(
-                named.isEmpty() ? "" : Objects.requireNonNullElse(node.nameProblem(named), ""));
+                dnsName.isEmpty() ? "" : Objects.requireNonNullElse(node.nameProblem(dnsName), ""));
     }
 
-    private CommandResult result(Command command, MasterLoop.Judged judged) {
-        boolean accepted = judged.outcome().entry() != null;
+    private CommandResult toResult(Command command, MasterLoop.CommandResult validated) {
+        boolean accepted = validated.outcome().entry() != null;
         Group group = accepted ? node.loop().group(command.group()) : null;
         return new CommandResult(
-                accepted, judged.outcome().sentence(), group == null ? 0 : group.nextEpoch(), judged.index());
+                accepted, validated.outcome().message(), group == null ? 0 : group.nextEpoch(), validated.index());
     }
 }

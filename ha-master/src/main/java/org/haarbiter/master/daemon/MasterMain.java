@@ -7,13 +7,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.systemd.SystemdNotifier;
+import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.dns.DnsProvider;
-import org.haarbiter.link.Tls;
-import org.haarbiter.logging.Logging;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.raft.RaftStartException;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.supervisor.Supervisor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,14 +45,14 @@ public final class MasterMain {
     /** See the usage. */
     public static void main(String[] arguments) throws InterruptedException {
         Path file = null;
-        boolean check = false;
+        boolean checkOnly = false;
         String command = arguments.length > 0 && OFFLINE_COMMANDS.contains(arguments[0]) ? arguments[0] : "";
         Path backup = null;
         for (int i = command.isEmpty() ? 0 : 1; i < arguments.length; i++) {
             if (arguments[i].equals("--config") && i + 1 < arguments.length) {
                 file = Path.of(arguments[++i]);
             } else if (arguments[i].equals("--check") && !command.equals("reset")) {
-                check = true;
+                checkOnly = true;
             } else if (command.equals("restore") && backup == null && !arguments[i].startsWith("-")) {
                 backup = Path.of(arguments[i]);
             } else if (arguments[i].equals("--help") || arguments[i].equals("-h")) {
@@ -76,8 +76,8 @@ public final class MasterMain {
         MasterSettings settings;
         try {
             settings = MasterSettings.read(file);
-            if (check && settings.security().tls() != null) {
-                Tls.load(settings.security().tls());
+            if (checkOnly && settings.security().tls() != null) {
+                TlsContext.load(settings.security().tls());
             }
         } catch (SettingsException e) {
             System.err.println(e.getMessage());
@@ -85,7 +85,7 @@ public final class MasterMain {
             return;
         }
         if (!command.isEmpty()) {
-            System.exit(runOffline(settings, command, backup, check));
+            System.exit(runOffline(settings, command, backup, checkOnly));
         }
         try {
             // Before the audit file and the DNS provider are opened: a master of the wrong release must change nothing.
@@ -94,21 +94,21 @@ public final class MasterMain {
             System.err.println("ha-master can't start: " + e.getMessage());
             System.exit(1);
         }
-        if (check) {
+        if (checkOnly) {
             System.out.println(file + ": no mistakes");
             return;
         }
         System.exit(run(settings));
     }
 
-    private static int runOffline(MasterSettings settings, String command, @Nullable Path backup, boolean check) {
+    private static int runOffline(MasterSettings settings, String command, @Nullable Path backup, boolean checkOnly) {
         String operator = System.getenv().getOrDefault("SUDO_USER", System.getProperty("user.name"));
         DisasterRecovery recovery = new DisasterRecovery(settings, operator, System.out);
         try {
             if (backup != null) {
-                recovery.restore(backup, check);
+                recovery.restore(backup, checkOnly);
             } else if (command.equals("recover")) {
-                recovery.recover(check);
+                recovery.recover(checkOnly);
             } else {
                 recovery.reset();
             }
@@ -123,38 +123,42 @@ public final class MasterMain {
 
     private static int run(MasterSettings settings) throws InterruptedException {
         Logger log = LoggerFactory.getLogger(MasterMain.class);
-        CompletableFuture<Integer> end = new CompletableFuture<>();
-        Supervisor supervisor =
-                Supervisor.of(System.getenv(), ProcessHandle.current().pid());
+        CompletableFuture<Integer> exitCode = new CompletableFuture<>();
+        SystemdNotifier systemd =
+                SystemdNotifier.of(System.getenv(), ProcessHandle.current().pid());
         MasterNode node;
         try {
             node = new MasterNode(
-                    settings, dns(settings), CollectorRegistry.defaultRegistry, supervisor, (sentence, cause) -> {
-                        log.error("this master stops: {}", sentence, cause);
-                        end.complete(1);
+                    settings,
+                    openDnsProvider(settings),
+                    CollectorRegistry.defaultRegistry,
+                    systemd,
+                    (message, cause) -> {
+                        log.error("this master stops: {}", message, cause);
+                        exitCode.complete(1);
                     });
         } catch (SettingsException | IOException e) {
             System.err.println("ha-master can't start: " + e.getMessage());
             return 1;
         }
-        Thread stop = new Thread(
+        Thread shutdownHook = new Thread(
                 () -> {
-                    supervisor.stopping();
+                    systemd.notifyStopping();
                     node.close();
                 },
                 "stop");
         try {
             node.start();
-            Runtime.getRuntime().addShutdownHook(stop);
+            Runtime.getRuntime().addShutdownHook(shutdownHook);
             log.info(
                     "master {} of cluster {} is up: raft {}, agents {}, admin {}",
                     settings.name(),
                     settings.clusterId(),
-                    settings.own().raft(),
-                    settings.own().agents(),
-                    settings.own().admin());
-            supervisor.ready();
-            return end.get();
+                    settings.self().raft(),
+                    settings.self().agents(),
+                    settings.self().admin());
+            systemd.notifyReady();
+            return exitCode.get();
         } catch (RaftStartException | IOException e) {
             System.err.println("ha-master can't start: " + e.getMessage());
             // What is half open can't be closed in good order; nothing of it has taken effect.
@@ -165,8 +169,8 @@ public final class MasterMain {
         }
     }
 
-    private static @Nullable DnsProvider dns(MasterSettings settings) {
-        MasterSettings.Names names = settings.names();
-        return names == null ? null : names.provider().open();
+    private static @Nullable DnsProvider openDnsProvider(MasterSettings settings) {
+        MasterSettings.Dns dnsSettings = settings.dns();
+        return dnsSettings == null ? null : dnsSettings.provider().open();
     }
 }

@@ -8,25 +8,25 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.EndpointShares;
+import org.haarbiter.master.core.state.EndpointWeights;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.haarbiter.master.loop.MasterLoop;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Sighting;
 
-/** The Prometheus metrics of a master. Called on the loop's thread, except for {@link #publishedNames}. */
+/** The Prometheus metrics of a master. Called on the loop's thread, except for {@link #recordDnsStatus}. */
 final class MasterMetrics {
-    private static final String SUFFIX = "_micros";
+    private static final String MICROS_SUFFIX = "_micros";
     private static final double[] OUTAGE_BUCKETS = {0.05, 0.1, 0.25, 0.5, 1, 2, 3, 5, 10, 30, 60, 300, 1_800};
 
     private final Gauge leader;
@@ -35,34 +35,34 @@ final class MasterMetrics {
     private final Gauge memberUp;
     private final Gauge dnsPending;
     private final Gauge dnsServerBehind;
-    private final Counter switches;
-    private final Counter refused;
+    private final Counter auditEvents;
+    private final Counter rejectedHeartbeats;
     private final Histogram outages;
     private final Histogram detections;
     private final Histogram phases;
-    private final Histogram questions;
+    private final Histogram adminReadDuration;
     private final Gauge endpointHealthy;
     private final Gauge endpointShareLimited;
-    private final Counter dropped;
+    private final Counter droppedHeartbeats;
     private final Counter heartbeats;
     private final Counter logBytes;
     private final Gauge memberDowntime;
     private final Gauge writable;
     private final Gauge candidates;
     private final Gauge auditFailing;
-    private final Gauge newestBackup;
-    private final Gauge unheard;
-    private final Gauge doubting;
-    private final Gauge waiting;
+    private final Gauge lastBackupTime;
+    private final Gauge unreachableMembers;
+    private final Gauge massFailureSuspected;
+    private final Gauge queuedSwitches;
 
     /**
      * The interval at which the groups' readiness is judged. Judging a thousand groups takes some ms, and this is often enough for a
      * monitor that asks every few seconds.
      */
-    private static final long JUDGE_NANOS = 1_000_000_000;
+    private static final long EVALUATION_NANOS = 1_000_000_000;
 
-    private long countedNanos = Long.MIN_VALUE / 2;
-    private long lookedNanos = Long.MIN_VALUE;
+    private long lastCountNanos = Long.MIN_VALUE / 2;
+    private long lastUpdateNanos = Long.MIN_VALUE;
     private final Map<String, Long> readinessNanos = new HashMap<>();
 
     MasterMetrics(CollectorRegistry registry) {
@@ -97,7 +97,7 @@ final class MasterMetrics {
         auditFailing = Gauge.build(
                         "ha_audit_failing", "1 while the file of the switch log can't be written, otherwise 0")
                 .register(registry);
-        newestBackup = Gauge.build(
+        lastBackupTime = Gauge.build(
                         "ha_backup_timestamp_seconds",
                         "Unix time of this master's newest scheduled backup; 0 if there is none, and in the first minute")
                 .register(registry);
@@ -111,12 +111,12 @@ final class MasterMetrics {
                         "groups whose names this authoritative server doesn't show as they should be, or of which it can't be asked; leader only")
                 .labelNames("server")
                 .register(registry);
-        switches = Counter.build(
+        auditEvents = Counter.build(
                         "ha_switches_total",
                         "entries of the switch log that this master committed as leader since its start")
                 .labelNames("group", "kind")
                 .register(registry);
-        refused = Counter.build(
+        rejectedHeartbeats = Counter.build(
                         "ha_heartbeats_refused_total",
                         "heartbeats that weren't believed: two agents with one name, a changed address")
                 .register(registry);
@@ -130,7 +130,8 @@ final class MasterMetrics {
                         "1 while the capacities of a group's endpoints keep clients from where they would go, otherwise 0; on every master")
                 .labelNames("group")
                 .register(registry);
-        dropped = Counter.build("ha_heartbeats_dropped_total", "heartbeats dropped because the loop couldn't keep up")
+        droppedHeartbeats = Counter.build(
+                        "ha_heartbeats_dropped_total", "heartbeats dropped because the loop couldn't keep up")
                 .register(registry);
         heartbeats = Counter.build("ha_heartbeats_total", "heartbeats that this master has read")
                 .register(registry);
@@ -138,16 +139,17 @@ final class MasterMetrics {
                         "ha_log_bytes_total",
                         "bytes of the Raft log's entries that this master has applied since its start")
                 .register(registry);
-        unheard = Gauge.build(
+        unreachableMembers = Gauge.build(
                         "ha_members_unheard", "members of adopted groups that the leader doesn't hear; 0 on others")
                 .register(registry);
-        doubting = Gauge.build(
+        massFailureSuspected = Gauge.build(
                         "ha_leader_doubts",
                         "1 while so many primaries are silent at once that the leader suspects itself, otherwise 0")
                 .register(registry);
-        waiting = Gauge.build("ha_switches_waiting", "groups that wait for their turn to switch; 0 but on the leader")
+        queuedSwitches = Gauge.build(
+                        "ha_switches_waiting", "groups that wait for their turn to switch; 0 but on the leader")
                 .register(registry);
-        questions = Histogram.build(
+        adminReadDuration = Histogram.build(
                         "ha_question_seconds",
                         "how long questions of hactl, the console and other observers held the thread that decides, each time")
                 .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.1)
@@ -174,9 +176,9 @@ final class MasterMetrics {
                 .register(registry);
     }
 
-    void leading(boolean leads) {
-        leader.set(leads ? 1 : 0);
-        if (!leads) {
+    void setLeader(boolean isLeader) {
+        leader.set(isLeader ? 1 : 0);
+        if (!isLeader) {
             groups.clear();
             memberUp.clear();
             memberDowntime.clear();
@@ -184,30 +186,30 @@ final class MasterMetrics {
             candidates.clear();
             dnsPending.clear();
             dnsServerBehind.clear();
-            unheard.set(0);
-            doubting.set(0);
-            waiting.set(0);
+            unreachableMembers.set(0);
+            massFailureSuspected.set(0);
+            queuedSwitches.set(0);
         }
     }
 
     /** Sets the time of the newest scheduled backup. Any thread. */
-    void newestBackup(long unixSeconds) {
-        newestBackup.set((double) unixSeconds);
+    void setLastBackupTime(long unixSeconds) {
+        lastBackupTime.set((double) unixSeconds);
     }
 
-    /** An entry was applied; {@code leads} keeps a restart's second reading of the log out of the counters. */
-    void applied(ClusterState before, ClusterState after, Iterable<AuditEvent> events, boolean leads) {
+    /** An entry was applied; {@code isLeader} keeps a restart's second reading of the log out of the counters. */
+    void onApplied(ClusterState before, ClusterState after, Iterable<AuditEvent> events, boolean isLeader) {
         after.changedSince(before)
                 .forEach(group -> groupEpoch.labels(group.name()).set((double) group.epoch()));
-        if (!after.formerGroups().equals(before.formerGroups())) {
-            after.formerGroups().keySet().forEach(groupEpoch::remove);
-            readinessNanos.keySet().removeAll(after.formerGroups().keySet());
+        if (!after.tombstones().equals(before.tombstones())) {
+            after.tombstones().keySet().forEach(groupEpoch::remove);
+            readinessNanos.keySet().removeAll(after.tombstones().keySet());
         }
-        if (!leads) {
+        if (!isLeader) {
             return;
         }
         for (AuditEvent event : events) {
-            switches.labels(event.group(), event.kind()).inc();
+            auditEvents.labels(event.group(), event.kind()).inc();
             SwitchStep step = SwitchStep.of(event);
             WriteOutage outage = step == SwitchStep.SWITCH_COMPLETED ? WriteOutage.of(event) : null;
             if (outage != null) {
@@ -215,9 +217,9 @@ final class MasterMetrics {
             }
             if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.NAMES_PUBLISHED) {
                 for (Map.Entry<String, String> detail : event.details().entrySet()) {
-                    if (detail.getKey().endsWith(SUFFIX)) {
+                    if (detail.getKey().endsWith(MICROS_SUFFIX)) {
                         String phase =
-                                detail.getKey().substring(0, detail.getKey().length() - SUFFIX.length());
+                                detail.getKey().substring(0, detail.getKey().length() - MICROS_SUFFIX.length());
                         phases.labels(phase).observe(Long.parseLong(detail.getValue()) / 1e6);
                     }
                 }
@@ -227,24 +229,25 @@ final class MasterMetrics {
 
     private void observe(WriteOutage outage, long endedAtMillis) {
         outages.labels(
-                        outage.planned() ? "switchover" : "failover",
+                        outage.switchover() ? "switchover" : "failover",
                         Boolean.toString(outage.isLowerBound(endedAtMillis)))
                 .observe(outage.totalMillis(endedAtMillis) / 1e3);
-        if (!outage.planned()) {
+        if (!outage.switchover()) {
             detections.observe(outage.detection().millis() / 1e3);
         }
     }
 
     /** Sets the endpoints' metrics from the present groups of endpoints. */
-    void endpoints(SortedMap<String, EndpointGroup> groups, SortedMap<String, List<String>> sitesByRegion) {
+    void updateEndpoints(SortedMap<String, EndpointGroup> groups, SortedMap<String, List<String>> sitesByRegion) {
         endpointHealthy.clear();
         endpointShareLimited.clear();
         for (EndpointGroup group : groups.values()) {
             group.endpoints()
-                    .forEach((name, each) -> endpointHealthy
+                    .forEach((name, endpoint) -> endpointHealthy
                             .labels(group.name(), name)
-                            .set(each.state().health() == CheckedEndpoint.Health.HEALTHY ? 1 : 0));
-            boolean limited = !EndpointShares.of(group, sitesByRegion).limits().isEmpty();
+                            .set(endpoint.state().health() == CheckedEndpoint.Health.HEALTHY ? 1 : 0));
+            boolean limited =
+                    !EndpointWeights.of(group, sitesByRegion).capacityProblems().isEmpty();
             endpointShareLimited.labels(group.name()).set(limited ? 1 : 0);
         }
     }
@@ -252,70 +255,67 @@ final class MasterMetrics {
     /**
      * Updates the metrics at a tick of the loop.
      *
-     * @param auditFails true if the file of the switch log can't be written
+     * @param auditUnwritable true if the file of the switch log can't be written
      */
-    void looked(
+    void update(
             Arbiter arbiter,
-            MasterLoop.Counts counts,
-            boolean auditFails,
-            long silenceNanos,
+            MasterLoop.Counters counts,
+            boolean auditUnwritable,
+            long heartbeatTimeoutNanos,
             long nowNanos,
-            long wallMillis) {
-        dropped.inc(counts.droppedHeartbeats() - dropped.get());
+            long timestampMillis) {
+        droppedHeartbeats.inc(counts.droppedHeartbeats() - droppedHeartbeats.get());
         heartbeats.inc(counts.heartbeats() - heartbeats.get());
         logBytes.inc(counts.logBytes() - logBytes.get());
-        auditFailing.set(auditFails ? 1 : 0);
-        if (!arbiter.leading()) {
+        auditFailing.set(auditUnwritable ? 1 : 0);
+        if (!arbiter.isLeader()) {
             return;
         }
-        for (String name : arbiter.stirredSince(lookedNanos)) {
+        for (String name : arbiter.activeSince(lastUpdateNanos)) {
             Group group = arbiter.state().group(name);
-            boolean open = false;
-            for (Heard heard : arbiter.heardOf(name).values()) {
-                boolean up = nowNanos - heard.arrivedNanos() < silenceNanos
-                        && heard.sighting().state() == ServerState.RUNNING;
+            boolean primaryWritable = false;
+            for (ReceivedReport member : arbiter.reportsOf(name).values()) {
+                boolean up = nowNanos - member.arrivedNanos() < heartbeatTimeoutNanos
+                        && member.report().state() == ServerState.RUNNING;
                 if (up && group != null) {
-                    open |= isOpen(group, heard.sighting());
+                    primaryWritable |= isWritablePrimary(group, member.report());
                 }
-                memberUp.labels(
-                                name,
-                                heard.sighting().member(),
-                                heard.sighting().site())
+                memberUp.labels(name, member.report().member(), member.report().site())
                         .set(up ? 1 : 0);
             }
             if (group != null) {
-                writable.labels(name).set(open ? 1 : 0);
+                writable.labels(name).set(primaryWritable ? 1 : 0);
             }
-            if (group != null && readinessDue(name, nowNanos)) {
-                Readiness readiness = Readiness.of(arbiter.view(name, nowNanos, wallMillis));
+            if (group != null && isReadinessDue(name, nowNanos)) {
+                Readiness readiness = Readiness.of(arbiter.snapshot(name, nowNanos, timestampMillis));
                 candidates
                         .labels(name)
                         .set(
-                                readiness.missing() == null
+                                readiness.firstBlocker() == null
                                         ? readiness.candidates().size()
                                         : 0);
             }
         }
-        unheard.set(arbiter.listening().unheard());
-        doubting.set((arbiter.listening().sentence() != null) ? 1 : 0);
-        waiting.set(arbiter.waitingForATurn());
-        lookedNanos = nowNanos + 1;
-        if (nowNanos - countedNanos >= JUDGE_NANOS) {
-            countedNanos = nowNanos;
-            count(arbiter);
+        unreachableMembers.set(arbiter.liveness().unreachableCount());
+        massFailureSuspected.set((arbiter.liveness().massFailureMessage() != null) ? 1 : 0);
+        queuedSwitches.set(arbiter.queuedSwitches());
+        lastUpdateNanos = nowNanos + 1;
+        if (nowNanos - lastCountNanos >= EVALUATION_NANOS) {
+            lastCountNanos = nowNanos;
+            countGroups(arbiter);
         }
     }
 
-    private boolean readinessDue(String group, long nowNanos) {
+    private boolean isReadinessDue(String group, long nowNanos) {
         Long last = readinessNanos.get(group);
-        boolean due = last == null || nowNanos - last >= JUDGE_NANOS / 2;
+        boolean due = last == null || nowNanos - last >= EVALUATION_NANOS / 2;
         if (due) {
             readinessNanos.put(group, nowNanos);
         }
         return due;
     }
 
-    private void count(Arbiter arbiter) {
+    private void countGroups(Arbiter arbiter) {
         int steady = 0;
         memberDowntime.clear();
         for (Group group : arbiter.state().groups().values()) {
@@ -330,28 +330,26 @@ final class MasterMetrics {
         groups.labels("not-adopted").set(arbiter.groups().size() - adopted);
     }
 
-    private static boolean isOpen(Group group, Sighting sighting) {
-        return sighting.member().equals(group.primary())
-                && sighting.writable()
-                && sighting.openEpoch() == group.epoch();
+    private static boolean isWritablePrimary(Group group, MemberReport report) {
+        return report.member().equals(group.primary()) && report.writable() && report.writableEpoch() == group.epoch();
     }
 
-    void refusedHeartbeat() {
-        refused.inc();
+    void recordRejectedHeartbeat() {
+        rejectedHeartbeats.inc();
     }
 
-    void publishedNames(String group, boolean served, SortedMap<String, Integer> behindByServer) {
+    void recordDnsStatus(String group, boolean served, SortedMap<String, Integer> behindByServer) {
         dnsPending.labels(group).set(served ? 0 : 1);
         behindByServer.forEach(
                 (server, behind) -> dnsServerBehind.labels(server).set(behind));
     }
 
     /** Removes the DNS metric of a group whose names are no longer kept. */
-    void forgetNames(String group) {
+    void removeDnsMetrics(String group) {
         dnsPending.remove(group);
     }
 
-    void questioned(long nanos) {
-        questions.observe(nanos / 1e9);
+    void recordAdminRead(long nanos) {
+        adminReadDuration.observe(nanos / 1e9);
     }
 }

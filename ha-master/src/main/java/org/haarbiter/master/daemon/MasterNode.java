@@ -28,53 +28,67 @@ import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.admin.CommandResult;
-import org.haarbiter.admin.MastersView;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.Niceness;
+import org.haarbiter.common.protocol.HearingAnswer;
+import org.haarbiter.common.protocol.HearingRequest;
+import org.haarbiter.common.protocol.WireException;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.ratelimit.RejectionMetrics;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.systemd.SystemdNotifier;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateMetrics;
+import org.haarbiter.common.tls.CertificateReloader;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.common.transport.AgentConnection;
+import org.haarbiter.common.transport.LinkServer;
+import org.haarbiter.common.transport.LinkServerListener;
+import org.haarbiter.common.transport.LinkSettings;
+import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
-import org.haarbiter.dns.WantedNames;
-import org.haarbiter.dns.server.StateAge;
-import org.haarbiter.link.AgentConnection;
-import org.haarbiter.link.LinkServer;
-import org.haarbiter.link.LinkServerListener;
-import org.haarbiter.link.LinkSettings;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.RefusalsCollector;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsCollector;
-import org.haarbiter.link.TlsRenewal;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.master.admin.Access;
+import org.haarbiter.dns.server.Staleness;
 import org.haarbiter.master.admin.AdminServer;
+import org.haarbiter.master.admin.Authorizer;
 import org.haarbiter.master.admin.TokenFile;
 import org.haarbiter.master.audit.AuditFile;
 import org.haarbiter.master.audit.AuditHistory;
 import org.haarbiter.master.codec.EndpointReportCodec;
+import org.haarbiter.master.codec.PeerLivenessCodec;
 import org.haarbiter.master.codec.StateCodec;
-import org.haarbiter.master.codec.TestimonyCodec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.hearing.EndpointReport;
-import org.haarbiter.master.core.hearing.Hooks;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.Testimony;
-import org.haarbiter.master.core.hearing.Testimony.MemberName;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.PeerLivenessReport;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.RecordsByHand;
-import org.haarbiter.master.endpoints.EndpointChecks;
-import org.haarbiter.master.endpoints.EndpointRounds;
-import org.haarbiter.master.hooks.HookRuns;
+import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.dns.DnsPublisher;
+import org.haarbiter.master.dns.EmbeddedDnsServer;
+import org.haarbiter.master.dns.EmbeddedDnsSettings;
+import org.haarbiter.master.dns.GroupRecordPlanner;
+import org.haarbiter.master.endpoints.EndpointChecker;
+import org.haarbiter.master.endpoints.EndpointVoteCollector;
+import org.haarbiter.master.hooks.HookRunner;
 import org.haarbiter.master.loop.MasterLoop;
-import org.haarbiter.master.loop.Rehearsal;
-import org.haarbiter.master.names.NamePublisher;
-import org.haarbiter.master.names.OwnServer;
-import org.haarbiter.master.names.OwnZone;
-import org.haarbiter.master.names.WantedNamesOfGroup;
+import org.haarbiter.master.loop.Warmup;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.raft.PeerProblemPoller;
 import org.haarbiter.master.raft.PeerTls;
@@ -83,20 +97,6 @@ import org.haarbiter.master.raft.RaftStartException;
 import org.haarbiter.master.sentinel.SentinelGroups;
 import org.haarbiter.master.sentinel.SentinelServer;
 import org.haarbiter.master.sentinel.SentinelSettings;
-import org.haarbiter.process.Niceness;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.supervisor.Supervisor;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.wire.HearingAnswer;
-import org.haarbiter.wire.HearingRequest;
-import org.haarbiter.wire.WireException;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.PeerRequest;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.Sighting;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,29 +105,29 @@ import org.slf4j.LoggerFactory;
 public final class MasterNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterNode.class);
     private static final int LINK_THREADS = 2;
-    private static final int SNAPSHOT_SECONDS = 600;
-    private static final int REHEARSALS = 100;
+    private static final int SNAPSHOT_INTERVAL_SECONDS = 600;
+    private static final int WARMUP_SWITCHES = 100;
 
     /** A listener that is told when the node can't go on; the process must then stop. */
     @FunctionalInterface
-    public interface FaultListener {
+    public interface FatalErrorListener {
         /** Reports the fault. Any thread. */
-        void fault(String sentence, Throwable cause);
+        void onFatalError(String message, Throwable cause);
     }
 
     private final MasterSettings settings;
-    private final FaultListener faults;
-    private final Supervisor supervisor;
+    private final FatalErrorListener fatalErrors;
+    private final SystemdNotifier systemd;
     private final StateCodec codec = new StateCodec();
     private final MasterMetrics metrics;
     private final AuditFile audit;
     private final AuditHistory history;
-    private final @Nullable NamePublisher publisher;
-    private final @Nullable WantedNamesOfGroup wantedNames;
-    private final Limits limits;
+    private final @Nullable DnsPublisher publisher;
+    private final @Nullable GroupRecordPlanner recordPlanner;
+    private final Timeouts timeouts;
     private final MasterLoop loop;
     private final JraftNode log;
-    private final MasterChanges changes;
+    private final RaftMembershipService membership;
     private final BackupScheduler backups;
 
     /** Encodes backups, one at a time: that takes up to a second and much memory. */
@@ -137,21 +137,21 @@ public final class MasterNode implements AutoCloseable {
     private final PeerProblemPoller peerProblems;
     private final LinkServer agents;
     private final DescriptorBudget descriptors;
-    private final @Nullable Tls tls;
-    private final Access access;
-    private volatile @Nullable TlsRenewal renewal;
+    private final @Nullable TlsContext tls;
+    private final Authorizer authorizer;
+    private volatile @Nullable CertificateReloader certReloader;
     private final CollectorRegistry registry;
-    private final @Nullable OwnServer ownDns;
-    private final EndpointChecks endpointChecks = new EndpointChecks(Ticker.SYSTEM, RandomGenerator.getDefault());
-    private final EndpointRounds endpointRounds;
-    private final @Nullable HookRuns hooks;
+    private final @Nullable EmbeddedDnsServer embeddedDns;
+    private final EndpointChecker endpointChecker = new EndpointChecker(Ticker.SYSTEM, RandomGenerator.getDefault());
+    private final EndpointVoteCollector endpointVotes;
+    private final @Nullable HookRunner hooks;
     private final @Nullable SentinelServer sentinel;
     private final @Nullable SentinelGroups sentinelGroups;
     private volatile @Nullable AdminServer admin;
     private @Nullable LoopBackend backend;
 
     /** The problems of heartbeats that aren't believed, by group and member, with when they were last said. */
-    private final ConcurrentSkipListMap<String, Refusal> refusals = new ConcurrentSkipListMap<>();
+    private final ConcurrentSkipListMap<String, Rejection> rejections = new ConcurrentSkipListMap<>();
 
     /** By group, which traffic classes aren't where they belong; only while this master leads. */
     private final ConcurrentSkipListMap<String, List<Problem>> classProblems = new ConcurrentSkipListMap<>();
@@ -159,133 +159,142 @@ public final class MasterNode implements AutoCloseable {
     private static final long NEVER = Long.MIN_VALUE;
 
     /** When this master last had a leader, itself included. */
-    private volatile long leadsSinceWallMillis;
+    private volatile long leaderSinceMillis;
 
     private volatile long leaderSeenNanos = NEVER;
 
-    private record Refusal(String group, Problem problem, long nanos) {}
+    private record Rejection(String group, Problem problem, long nanos) {}
 
     /**
      * Puts the parts together; nothing runs before {@link #start}.
      *
      * @param dns the provider that publishes names; null for none. It is closed with this node
-     * @param supervisor the service manager, which the decision thread tells that it is still running
+     * @param systemd the service manager, which the decision thread tells that it is still running
      */
     public MasterNode(
             MasterSettings settings,
             @Nullable DnsProvider dns,
             CollectorRegistry registry,
-            Supervisor supervisor,
-            FaultListener faults)
+            SystemdNotifier systemd,
+            FatalErrorListener fatalErrors)
             throws IOException {
         this.settings = settings;
-        this.faults = faults;
-        this.supervisor = supervisor;
+        this.fatalErrors = fatalErrors;
+        this.systemd = systemd;
         this.registry = registry;
         this.metrics = new MasterMetrics(registry);
         Timing timing = settings.timing();
         this.audit = new AuditFile(settings.storage().auditFile(), codec);
         this.history = new AuditHistory(settings.storage().auditFile(), codec);
-        MasterSettings.Names names = settings.names();
-        if (dns != null && names != null) {
-            this.wantedNames = new WantedNamesOfGroup(names.writeName(), names.readName(), names.ttlSeconds());
-            this.publisher = new NamePublisher(
-                    dns, Duration.ofMillis(names.limitMillis()), names.verifyMillis(), this::namesChanged);
+        MasterSettings.Dns dnsSettings = settings.dns();
+        if (dns != null && dnsSettings != null) {
+            this.recordPlanner =
+                    new GroupRecordPlanner(dnsSettings.writeName(), dnsSettings.readName(), dnsSettings.ttlSeconds());
+            this.publisher = new DnsPublisher(
+                    dns,
+                    Duration.ofMillis(dnsSettings.timeoutMillis()),
+                    dnsSettings.verifyIntervalMillis(),
+                    this::onDnsStatusChanged);
         } else {
-            this.wantedNames = null;
+            this.recordPlanner = null;
             this.publisher = null;
         }
-        this.limits = new Limits(
-                timing.silenceMillis(),
+        this.timeouts = new Timeouts(
+                timing.heartbeatTimeoutMillis(),
                 timing.leaseMillis(),
-                timing.driftPerMille(),
-                timing.gatherMillis(),
-                new Limits.Waits(
-                        settings.decisions().drainMillis(),
-                        settings.decisions().adoptMillis(),
-                        settings.decisions().noAcknowledgerMillis()),
+                timing.maxClockDriftPerMille(),
+                timing.replicaWaitMillis(),
+                new Timeouts.Waits(
+                        settings.decisions().drainTimeoutMillis(),
+                        settings.decisions().adoptionDelayMillis(),
+                        settings.decisions().syncReplicaTimeoutMillis()),
                 settings.decisions().policies(),
-                settings.decisions().whenArbiterLost(),
-                settings.decisions().storms(),
-                settings.decisions().blocking(),
-                names == null ? MasterSettings.USUAL_READ_MAX_LAG_MILLIS : names.readMaxLagMillis(),
-                settings.hooks() == null ? Hooks.NONE : settings.hooks().forRules());
-        this.hooks = settings.hooks() == null ? null : new HookRuns(settings.hooks(), new HookEnds());
+                settings.decisions().onQuorumLoss(),
+                settings.decisions().massFailure(),
+                settings.decisions().cooldown(),
+                dnsSettings == null ? MasterSettings.DEFAULT_READ_MAX_LAG_MILLIS : dnsSettings.readMaxLagMillis(),
+                settings.hooks() == null ? HookTimeouts.NONE : settings.hooks().toTimeouts());
+        this.hooks = settings.hooks() == null ? null : new HookRunner(settings.hooks(), new HookListener());
         this.loop = new MasterLoop(
-                limits,
+                timeouts,
                 settings.quorum(),
-                new MasterLoop.Pace(
-                        Math.max(5, timing.heartbeatMillis() / 2),
-                        Math.max(1, timing.heartbeatMillis() / 20),
-                        Math.max(1, timing.heartbeatMillis() / 2)),
+                new MasterLoop.Intervals(
+                        Math.max(5, timing.heartbeatIntervalMillis() / 2),
+                        Math.max(1, timing.heartbeatIntervalMillis() / 20),
+                        Math.max(1, timing.heartbeatIntervalMillis() / 2)),
                 codec,
                 Ticker.SYSTEM,
                 System::currentTimeMillis,
                 new LoopObserver());
         this.tls = settings.security().tls() == null
                 ? null
-                : Tls.load(settings.security().tls());
-        this.access = access(settings);
+                : TlsContext.load(settings.security().tls());
+        this.authorizer = createAuthorizer(settings);
         if (tls != null) {
-            registry.register(new TlsCollector(tls));
+            registry.register(new CertificateMetrics(tls));
         }
         this.log = new JraftNode(raftSettings(settings, tls), loop);
         this.peerProblems = new PeerProblemPoller(log, settings::nameOf);
-        this.changes = new MasterChanges(settings, loop, log);
+        this.membership = new RaftMembershipService(settings, loop, log);
         this.backups = new BackupScheduler(
-                settings.storage().backups(), () -> backup(false), metrics::newestBackup, Ticker.SYSTEM);
-        OwnZone own = names == null ? null : names.own();
-        this.ownDns = own == null || wantedNames == null
+                settings.storage().backups(), () -> backup(false), metrics::setLastBackupTime, Ticker.SYSTEM);
+        EmbeddedDnsSettings embedded = dnsSettings == null ? null : dnsSettings.embedded();
+        this.embeddedDns = embedded == null || recordPlanner == null
                 ? null
-                : new OwnServer(
-                        own,
-                        wantedNames,
-                        this::everythingApplied,
-                        waited -> loop.ask(arbiter -> arbiter.awaitsAgents(waited)),
-                        this::stateAge);
-        if (ownDns != null) {
-            registry.register(new DnsServerCollector(ownDns.server()));
+                : new EmbeddedDnsServer(
+                        embedded,
+                        recordPlanner,
+                        this::awaitApplied,
+                        waitedNanos -> loop.query(arbiter -> arbiter.awaitsAgents(waitedNanos)),
+                        this::staleness);
+        if (embeddedDns != null) {
+            registry.register(new DnsServerCollector(embeddedDns.server()));
         }
-        this.endpointRounds = new EndpointRounds(
+        this.endpointVotes = new EndpointVoteCollector(
                 settings.quorum(),
-                timing.silenceMillis(),
-                endpointChecks::report,
-                new OtherMasters()::askEndpoints,
-                this::onArbitersThread);
-        SentinelSettings asSentinel = settings.sentinel();
-        this.sentinelGroups = asSentinel == null
+                timing.heartbeatTimeoutMillis(),
+                endpointChecker::report,
+                new PeerGateway()::requestEndpointReport,
+                this::runOnLoop);
+        SentinelSettings sentinelSettings = settings.sentinel();
+        this.sentinelGroups = sentinelSettings == null
                 ? null
                 : new SentinelGroups(
-                        TimeUnit.MILLISECONDS.toNanos(timing.silenceMillis()),
+                        TimeUnit.MILLISECONDS.toNanos(timing.heartbeatTimeoutMillis()),
                         Ticker.SYSTEM,
-                        this::tellSentinelsClients);
-        this.sentinel = asSentinel == null || sentinelGroups == null
+                        this::publishSentinelEvent);
+        this.sentinel = sentinelSettings == null || sentinelGroups == null
                 ? null
-                : new SentinelServer(asSentinel, sentinelGroups, log::catchUp);
+                : new SentinelServer(sentinelSettings, sentinelGroups, log::catchUp);
         this.agents = new LinkServer(
-                settings.own().agents(), tls, LinkSettings.of(timing), LINK_THREADS, Ticker.SYSTEM, new Agents());
+                settings.self().agents(),
+                tls,
+                LinkSettings.of(timing),
+                LINK_THREADS,
+                Ticker.SYSTEM,
+                new AgentListener());
         this.descriptors = new DescriptorBudget(
                 DescriptorBudget.processLimit(), agents.limits(), sentinel == null ? null : sentinel.limits());
-        registry.register(new RefusalsCollector(this::ports));
+        registry.register(new RejectionMetrics(this::connectionLimits));
     }
 
-    private List<PortLimits> ports() {
-        List<PortLimits> ports = new ArrayList<>(List.of(agents.limits(), log.limits()));
+    private List<ConnectionLimits> connectionLimits() {
+        List<ConnectionLimits> ports = new ArrayList<>(List.of(agents.limits(), log.limits()));
         if (sentinel != null) {
             ports.add(sentinel.limits());
         }
-        AdminServer listening = admin;
-        if (listening != null) {
-            ports.add(listening.limits());
+        AdminServer adminServer = admin;
+        if (adminServer != null) {
+            ports.add(adminServer.limits());
         }
         return ports;
     }
 
-    static RaftSettings raftSettings(MasterSettings settings, @Nullable Tls tls) {
-        int election = Math.max(300, settings.timing().electionTimeoutMillis());
+    static RaftSettings raftSettings(MasterSettings settings, @Nullable TlsContext tls) {
+        int electionMillis = Math.max(300, settings.timing().electionTimeoutMillis());
         RaftSettings raft = RaftSettings.of(
                         settings.clusterId(),
-                        settings.own().raft(),
+                        settings.self().raft(),
                         settings.join()
                                 ? List.of()
                                 : settings.masters().values().stream()
@@ -294,8 +303,8 @@ public final class MasterNode implements AutoCloseable {
                         settings.storage().dataDirectory())
                 // The jitter shrinks and grows with the timeout: a narrow one makes split votes, a wide one long
                 // outages.
-                .withElection(election, Math.max(100, election * 3 / 5))
-                .withSnapshots(SNAPSHOT_SECONDS, settings.storage().snapshotEveryEntries());
+                .withElection(electionMillis, Math.max(100, electionMillis * 3 / 5))
+                .withSnapshots(SNAPSHOT_INTERVAL_SECONDS, settings.storage().snapshotEveryEntries());
         return tls == null ? raft : raft.withTls(PeerTls.of(tls));
     }
 
@@ -307,74 +316,74 @@ public final class MasterNode implements AutoCloseable {
      */
     public void start() throws RaftStartException, IOException {
         if (tls != null) {
-            renewal = new TlsRenewal(tls);
+            certReloader = new CertificateReloader(tls);
         }
-        rehearse();
+        startWarmup();
         loop.start();
-        log.answerHearing(this::testify);
-        log.answerEndpoints(request -> endpointChecks.report().thenApply(EndpointReportCodec::answer));
-        log.answerProblems(this::quorumProblems);
+        log.setLivenessHandler(this::reportLiveness);
+        log.setEndpointsHandler(request -> endpointChecker.report().thenApply(EndpointReportCodec::toResponse));
+        log.setProblemsSupplier(this::quorumProblems);
         log.start();
-        loop.attach(log, new OtherMasters());
+        loop.attach(log, new PeerGateway());
         agents.start();
         backups.start();
         if (sentinel != null) {
             sentinel.start();
         }
-        if (ownDns != null) {
-            ownDns.server().tcpLimits().restrictTo(descriptors.smallPortConnections());
-            ownDns.start();
+        if (embeddedDns != null) {
+            embeddedDns.server().tcpLimits().restrictTo(descriptors.smallPortConnections());
+            embeddedDns.start();
         }
-        Endpoint address = settings.own().admin();
-        LoopBackend answers = new LoopBackend(this, settings, changes);
-        backend = answers;
-        registry.register(new ProblemCollector(answers::leaderStatus, this::problems));
-        AdminServer listening = new AdminServer(
+        HostPort address = settings.self().admin();
+        LoopBackend loopBackend = new LoopBackend(this, settings, membership);
+        backend = loopBackend;
+        registry.register(new ProblemMetrics(loopBackend::leaderStatus, this::problems));
+        AdminServer adminServer = new AdminServer(
                 new InetSocketAddress(address.host(), address.port()),
-                answers,
+                loopBackend,
                 registry,
                 tls,
-                access,
+                authorizer,
                 settings.console());
-        listening.limits().restrictTo(descriptors.smallPortConnections());
-        admin = listening;
+        adminServer.limits().restrictTo(descriptors.smallPortConnections());
+        admin = adminServer;
     }
 
-    private static Access access(MasterSettings settings) {
-        MasterSettings.AccessSettings given = settings.security().access();
-        Endpoint admin = settings.own().admin();
+    private static Authorizer createAuthorizer(MasterSettings settings) {
+        MasterSettings.AccessSettings accessSettings = settings.security().access();
+        HostPort admin = settings.self().admin();
         Set<String> hosts = Stream.concat(
                         settings.masters().values().stream()
                                 .map(master -> master.admin().host().toLowerCase(Locale.ROOT)),
                         Stream.ofNullable(settings.console().host()))
                 .collect(Collectors.toSet());
-        if (given != null) {
-            Path tokens = given.tokensFile();
-            return Access.of(
+        if (accessSettings != null) {
+            Path tokens = accessSettings.tokensFile();
+            return Authorizer.of(
                     settings.security().tls() == null
                             ? null
                             : settings.security().tls().rules(),
-                    given.certificates(),
+                    accessSettings.certificates(),
                     tokens == null ? null : new TokenFile(tokens, Ticker.SYSTEM),
-                    given.openMetrics(),
+                    accessSettings.anonymousMetrics(),
                     hosts);
         }
         TlsSettings tls = settings.security().tls();
         if (tls != null) {
             // A settings file can't have TLS without roles. Settings that were built in code fail closed.
-            return Access.of(tls.rules(), new TreeMap<>(), null, false, hosts);
+            return Authorizer.of(tls.rules(), new TreeMap<>(), null, false, hosts);
         }
         if (!admin.onLoopback()) {
             LOG.warn(
                     "admin {}: whoever reaches the admin port is an admin (set 'tls' and 'access', or use a loopback address)",
                     admin);
         }
-        return Access.everybody(hosts);
+        return Authorizer.allowAll(hosts);
     }
 
     /** A warning if clients of Redis Sentinel needn't log in and other hosts can reach the port; null otherwise. */
-    static @Nullable Problem whoMayAskSentinel(MasterSettings settings) {
-        Endpoint sentinel = settings.own().sentinel();
+    static @Nullable Problem sentinelAccessProblem(MasterSettings settings) {
+        HostPort sentinel = settings.self().sentinel();
         return sentinel == null || settings.security().sentinelCredentials() != null || sentinel.onLoopback()
                 ? null
                 : Problem.warning(
@@ -384,8 +393,10 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /** Completes once the loop has seen all that was committed before. */
-    private CompletableFuture<Void> everythingApplied() {
-        return log.catchUp().thenCompose(nothing -> loop.ask(Arbiter::leading)).thenApply(leading -> null);
+    private CompletableFuture<Void> awaitApplied() {
+        return log.catchUp()
+                .thenCompose(ignored -> loop.query(Arbiter::isLeader))
+                .thenApply(leading -> null);
     }
 
     /**
@@ -396,9 +407,9 @@ public final class MasterNode implements AutoCloseable {
     CompletableFuture<Backup> backup(boolean local) {
         CompletableFuture<Void> current = local ? CompletableFuture.completedFuture(null) : log.catchUp();
         return current.thenApplyAsync(
-                nothing -> {
+                ignored -> {
                     ClusterState state = loop.state();
-                    List<AuditEvent> events = state.recent();
+                    List<AuditEvent> events = state.recentEvents();
                     return Backup.of(
                             settings.clusterId(),
                             events.isEmpty() ? 0 : events.get(events.size() - 1).index(),
@@ -409,38 +420,40 @@ public final class MasterNode implements AutoCloseable {
                 backupEncoder);
     }
 
-    private StateAge stateAge() {
-        long seen = leaderSeenNanos;
-        return new StateAge(
+    private Staleness staleness() {
+        long seenNanos = leaderSeenNanos;
+        return new Staleness(
                 loop.appliedIndex(),
-                seen == NEVER ? -1 : TimeUnit.NANOSECONDS.toMillis(Math.max(0, Ticker.SYSTEM.nanos() - seen)));
+                seenNanos == NEVER
+                        ? -1
+                        : TimeUnit.NANOSECONDS.toMillis(Math.max(0, Ticker.SYSTEM.nanos() - seenNanos)));
     }
 
     /**
      * Tells another master which of the named members this master hears. The caller's thread reads and writes the names, to spare
      * the decision thread.
      */
-    private CompletableFuture<HearingAnswer> testify(HearingRequest request) {
-        SortedSet<MemberName> asked = TestimonyCodec.asked(request);
-        return loop.ask(arbiter -> arbiter.listening().testify(asked, Ticker.SYSTEM.nanos()))
-                .thenApply(TestimonyCodec::answer);
+    private CompletableFuture<HearingAnswer> reportLiveness(HearingRequest request) {
+        SortedSet<MemberName> members = PeerLivenessCodec.queriedMembers(request);
+        return loop.query(arbiter -> arbiter.liveness().livenessReport(members, Ticker.SYSTEM.nanos()))
+                .thenApply(PeerLivenessCodec::toResponse);
     }
 
     /**
      * Lets the followers know at once that an entry is committed, so that their DNS servers needn't wait. Followers learn of a commit
      * only with the leader's next message, and a question to the quorum is such a message.
      */
-    private void tellTheOthers() {
-        log.catchUp().whenComplete((nothing, failure) -> {
+    private void propagateCommitIndex() {
+        log.catchUp().whenComplete((ignored, failure) -> {
             if (failure != null) {
                 LOG.debug("the other masters learn of a change of names with the next message: {}", failure.toString());
             }
         });
     }
 
-    private void onArbitersThread(Consumer<Arbiter> act) {
-        loop.ask(arbiter -> {
-                    act.accept(arbiter);
+    private void runOnLoop(Consumer<Arbiter> task) {
+        loop.query(arbiter -> {
+                    task.accept(arbiter);
                     return true;
                 })
                 .whenComplete((done, failure) -> {
@@ -450,7 +463,7 @@ public final class MasterNode implements AutoCloseable {
                 });
     }
 
-    private void tellSentinelsClients(String channel, String message) {
+    private void publishSentinelEvent(String channel, String message) {
         LOG.info("sentinel: {} {}", channel, message);
         if (sentinel != null) {
             sentinel.publish(channel, message);
@@ -458,12 +471,12 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /** Runs the rehearsal in the background during the start, so that the first leader needn't wait for it. */
-    private void rehearse() {
+    private void startWarmup() {
         Thread thread = new Thread(
                 () -> {
-                    int completed = new Rehearsal(limits, codec).play(REHEARSALS);
-                    LOG.info("rehearsed {} switches, {} completed", REHEARSALS, completed);
-                    Niceness.lowerCompilers();
+                    int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
+                    LOG.info("rehearsed {} switches, {} completed", WARMUP_SWITCHES, completed);
+                    Niceness.deprioritizeCompilerThreads();
                 },
                 "rehearsal");
         thread.setDaemon(true);
@@ -486,52 +499,52 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /** The state of a group's DNS names; null if it has none, or this master doesn't lead. */
-    NamePublisher.@Nullable NamesStatus names(String group) {
+    DnsPublisher.@Nullable PublishStatus dnsStatus(String group) {
         return publisher == null ? null : publisher.status(group);
     }
 
-    MastersView.Dates dates() {
-        return new MastersView.Dates(
-                leadsSinceWallMillis, tls == null ? 0 : tls.expires().toEpochMilli());
+    MastersView.Timestamps dates() {
+        return new MastersView.Timestamps(
+                leaderSinceMillis, tls == null ? 0 : tls.expiresAt().toEpochMilli());
     }
 
     /** The names that the DNS is to serve for a group; null if no names are kept. */
     @Nullable
-    WantedNames namesOf(Group group) {
-        return wantedNames == null ? null : wantedNames.of(group).names();
+    DesiredRecords desiredRecords(Group group) {
+        return recordPlanner == null ? null : recordPlanner.plan(group).records();
     }
 
     /** The name of the provider that keeps the zone, for operators; empty if these masters keep no zone. */
-    String zoneKeptBy() {
+    String dnsProviderName() {
         return publisher == null ? "" : publisher.provider();
     }
 
     List<String> nameTemplates() {
-        return wantedNames == null ? List.of() : List.of(wantedNames.writeName(), wantedNames.readName());
+        return recordPlanner == null ? List.of() : List.of(recordPlanner.writeName(), recordPlanner.readName());
     }
 
     /** The commands that lift the log above what an earlier, lost log has published. An empty group name means all groups. */
-    List<Command> commandsToOvertakeDns(String group, String by, String reason) {
+    List<Command> dnsEpochRepairCommands(String group, String actor, String reason) {
         ClusterState state = loop.state();
         List<Command> commands = new ArrayList<>();
-        SortedMap<String, Long> newer = publisher == null ? new TreeMap<>() : publisher.newerEpochs(group);
+        SortedMap<String, Long> newerEpochs = publisher == null ? new TreeMap<>() : publisher.newerEpochs(group);
         long endpointsEpoch = 0;
-        for (Map.Entry<String, Long> each : newer.entrySet()) {
-            if (state.group(each.getKey()) != null) {
-                commands.add(new Command.RaiseEpoch(each.getKey(), each.getValue(), by, reason));
-            } else if (!state.formerGroups().containsKey(each.getKey())) {
-                endpointsEpoch = Math.max(endpointsEpoch, each.getValue());
+        for (Map.Entry<String, Long> entry : newerEpochs.entrySet()) {
+            if (state.group(entry.getKey()) != null) {
+                commands.add(new Command.RaiseEpoch(entry.getKey(), entry.getValue(), actor, reason));
+            } else if (!state.tombstones().containsKey(entry.getKey())) {
+                endpointsEpoch = Math.max(endpointsEpoch, entry.getValue());
             }
         }
         // A secondary's serial number is not known until it fails to follow, so the embedded server's is always raised.
-        if (endpointsEpoch > 0 || (ownDns != null && group.isEmpty())) {
-            commands.add(new Command.RaiseSerial(endpointsEpoch, by, reason));
+        if (endpointsEpoch > 0 || (embeddedDns != null && group.isEmpty())) {
+            commands.add(new Command.RaiseSerial(endpointsEpoch, actor, reason));
         }
         return commands;
     }
 
     /** Sends the names to the DNS again. The result has a sentence about what is done. */
-    CommandResult repairNames(String group) {
+    CommandResult repairDns(String group) {
         int sent = publisher == null ? 0 : publisher.repair(group);
         if (sent > 0) {
             return new CommandResult(true, "the names of " + sent + " group(s) are sent to the DNS again", 0, 0);
@@ -550,19 +563,19 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /** Completes once every DNS server was asked about the group's names. An empty group name means all groups. */
-    CompletableFuture<Void> readNames(String group) {
-        return publisher == null ? CompletableFuture.completedFuture(null) : publisher.readNow(group);
+    CompletableFuture<Void> verifyDns(String group) {
+        return publisher == null ? CompletableFuture.completedFuture(null) : publisher.verifyNow(group);
     }
 
     /** Why these records can't be put into the zone; empty where nothing speaks against them. */
-    CompletableFuture<String> recordsProblem(RecordsByHand records) {
-        OwnServer own = ownDns;
-        return own == null
+    CompletableFuture<String> recordsProblem(StaticRecords records) {
+        EmbeddedDnsServer embedded = embeddedDns;
+        return embedded == null
                 ? CompletableFuture.completedFuture(
                         "these masters don't answer for a zone themselves, so they keep names of groups only, and not '"
                                 + records.key() + "' (dns: provider: embedded)")
-                : loop.ask(arbiter -> {
-                    String problem = own.problem(records, arbiter.state());
+                : loop.query(arbiter -> {
+                    String problem = embedded.problem(records, arbiter.state());
                     return problem == null ? "" : problem;
                 });
     }
@@ -570,21 +583,22 @@ public final class MasterNode implements AutoCloseable {
     /** Why no traffic class or group of endpoints may have this name; null where one may. */
     @Nullable
     String nameProblem(String name) {
-        if (wantedNames == null) {
+        if (recordPlanner == null) {
             return "these masters keep no DNS names, so none leads anywhere (section 'dns' of their settings)";
         }
         TreeSet<String> groups = new TreeSet<>(loop.state().groups().keySet());
-        loop.state().formerGroups().forEach((group, former) -> {
-            if (!former.namesGone()) {
+        loop.state().tombstones().forEach((group, tombstone) -> {
+            if (!tombstone.dnsRemoved()) {
                 groups.add(group);
             }
         });
-        String problem = wantedNames.problem(name, groups);
+        String problem = recordPlanner.nameConflict(name, groups);
         if (problem == null) {
-            problem = wantedNames.laterProblem(name);
+            problem = recordPlanner.potentialNameConflict(name);
         }
-        OwnZone own = settings.names() == null ? null : settings.names().own();
-        return problem == null && own != null && own.nameServers().containsKey(name)
+        EmbeddedDnsSettings embedded =
+                settings.dns() == null ? null : settings.dns().embedded();
+        return problem == null && embedded != null && embedded.nameServers().containsKey(name)
                 ? "the name '" + name + "' is that of a server of the zone (another name)"
                 : problem;
     }
@@ -594,33 +608,33 @@ public final class MasterNode implements AutoCloseable {
         List<Problem> problems = new ArrayList<>();
         Stream.of(
                         audit.problem(),
-                        access.problem(),
+                        authorizer.problem(),
                         descriptors.problem(),
                         log.diskProblem(),
                         log.emptyLogProblem(),
                         backups.problem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
-        TlsRenewal looking = renewal;
-        if (looking != null) {
-            problems.addAll(looking.problems());
+        CertificateReloader reloader = certReloader;
+        if (reloader != null) {
+            problems.addAll(reloader.problems());
         }
         // Who doesn't encrypt has chosen to trust the network.
         if (settings.security().tls() != null) {
-            Stream.ofNullable(whoMayAskSentinel(settings)).forEach(problems::add);
+            Stream.ofNullable(sentinelAccessProblem(settings)).forEach(problems::add);
         }
-        problems.replaceAll(problem -> problem.about(settings.name()));
+        problems.replaceAll(problem -> problem.withSubject(settings.name()));
         return problems;
     }
 
     /** The problems that this master reports to the leader: by them it may drop out of the quorum, or has no backups. Any thread; does not block. */
     private List<Problem> quorumProblems() {
-        TlsRenewal certificates = renewal;
+        CertificateReloader reloader = certReloader;
         return Stream.of(
                         log.diskProblem(),
                         descriptors.problem(),
                         backups.problem(),
-                        certificates == null ? null : certificates.expiry())
+                        reloader == null ? null : reloader.expiry())
                 .filter(Objects::nonNull)
                 .toList();
     }
@@ -628,7 +642,7 @@ public final class MasterNode implements AutoCloseable {
     /** This master's own problems and, while it leads, those that the followers have reported. Any thread. */
     List<Problem> statusProblems() {
         List<Problem> problems = new ArrayList<>(problems());
-        if (settings.own().raft().equals(log.leader())) {
+        if (settings.self().raft().equals(log.leader())) {
             problems.addAll(peerProblems.problems());
             if (settings.masters().size() > 1 && log.members().size() == 1) {
                 problems.add(Problem.warning(
@@ -636,7 +650,7 @@ public final class MasterNode implements AutoCloseable {
                                 "This master is the only voter, but its settings list "
                                         + settings.masters().size() + " masters.",
                                 "Add the others with 'hactl master add'.")
-                        .about(settings.name()));
+                        .withSubject(settings.name()));
             }
         }
         return problems;
@@ -645,15 +659,15 @@ public final class MasterNode implements AutoCloseable {
     /** Why heartbeats of a group's agents weren't believed lately, and what the check of its names found. Any thread. */
     List<Problem> groupProblems(String group) {
         List<Problem> problems = new ArrayList<>();
-        for (Refusal refusal :
-                refusals.subMap(group + "/", group + (char) ('/' + 1)).values()) {
+        for (Rejection rejection :
+                rejections.subMap(group + "/", group + (char) ('/' + 1)).values()) {
             // A refused agent may call its group anything, also this name with a slash and more.
-            if (refusal.group().equals(group)) {
-                problems.add(refusal.problem());
+            if (rejection.group().equals(group)) {
+                problems.add(rejection.problem());
             }
         }
         problems.addAll(classProblems.getOrDefault(group, List.of()));
-        Problem unserved = ownDns == null ? null : ownDns.problems().get(group);
+        Problem unserved = embeddedDns == null ? null : embeddedDns.problems().get(group);
         if (unserved != null) {
             problems.add(unserved);
         }
@@ -663,31 +677,32 @@ public final class MasterNode implements AutoCloseable {
         return problems;
     }
 
-    private void namesChanged(NamePublisher.NamesStatus status) {
-        metrics.publishedNames(
-                status.wanted().group(),
+    private void onDnsStatusChanged(DnsPublisher.PublishStatus status) {
+        metrics.recordDnsStatus(
+                status.desired().group(),
                 status.served(),
                 publisher == null ? new TreeMap<>() : publisher.behindByServer());
         if (status.served()) {
-            loop.namesServed(status.wanted().group(), status.wanted().epoch(), status.gone());
+            loop.onDnsVerified(status.desired().group(), status.desired().epoch(), status.removedNames());
         }
     }
 
-    private final class OtherMasters implements MasterLoop.Witnesses {
-        private final Duration limit = Duration.ofMillis(settings.timing().silenceMillis());
+    private final class PeerGateway implements MasterLoop.PeerMasters {
+        private final Duration timeout = Duration.ofMillis(settings.timing().heartbeatTimeoutMillis());
 
         @Override
-        public CompletableFuture<Testimony> ask(String master, SortedSet<MemberName> unheard) {
-            return log.askHearing(raftOf(master), TestimonyCodec.request(unheard), limit)
-                    .thenApply(answer -> TestimonyCodec.testimony(unheard, answer));
+        public CompletableFuture<PeerLivenessReport> queryLiveness(String master, SortedSet<MemberName> unreachable) {
+            return log.requestLiveness(raftAddress(master), PeerLivenessCodec.toRequest(unreachable), timeout)
+                    .thenApply(response -> PeerLivenessCodec.fromResponse(unreachable, response));
         }
 
         @Override
-        public void handOver(String master) {
-            changes.transfer(
+        public void transferLeadership(String master) {
+            membership
+                    .transferLeadership(
                             "arbiter",
                             master + " hears members that " + settings.name() + " doesn't hear",
-                            raftOf(master))
+                            raftAddress(master))
                     .thenAccept(result -> {
                         if (!result.accepted()) {
                             LOG.warn("the lead stays here: {}", result.sentence());
@@ -695,11 +710,11 @@ public final class MasterNode implements AutoCloseable {
                     });
         }
 
-        private CompletableFuture<EndpointReport> askEndpoints(String master) {
-            return log.askEndpoints(raftOf(master), limit).thenApply(EndpointReportCodec::report);
+        private CompletableFuture<EndpointReport> requestEndpointReport(String master) {
+            return log.requestEndpoints(raftAddress(master), timeout).thenApply(EndpointReportCodec::fromResponse);
         }
 
-        private Endpoint raftOf(String master) {
+        private HostPort raftAddress(String master) {
             MasterSettings.Addresses addresses = settings.masters().get(master);
             if (addresses == null) {
                 throw new IllegalArgumentException("no master '" + master + "' in the settings");
@@ -708,14 +723,14 @@ public final class MasterNode implements AutoCloseable {
         }
     }
 
-    private final class HookEnds implements HookRuns.Listener {
+    private final class HookListener implements HookRunner.Listener {
         @Override
-        public void endedBefore(String group, long begunIndex, String veto) {
-            onArbitersThread(arbiter -> arbiter.hookEnded(group, begunIndex, veto));
+        public void onBeforeHookFinished(String group, long startIndex, String veto) {
+            runOnLoop(arbiter -> arbiter.onHookFinished(group, startIndex, veto));
         }
 
         @Override
-        public void record(LongFunction<Entry> entry) {
+        public void commit(LongFunction<LogEntry> entry) {
             loop.commit(entry).whenComplete((index, failure) -> {
                 if (failure != null) {
                     LOG.warn(
@@ -726,45 +741,45 @@ public final class MasterNode implements AutoCloseable {
         }
     }
 
-    private record Reply(AgentConnection agent) implements MasterLoop.ReplyPath {
+    private record AgentReplyPath(AgentConnection agent) implements MasterLoop.ReplyPath {
         @Override
-        public void send(Answer answer) {
-            agent.send(answer);
+        public void send(HeartbeatResponse response) {
+            agent.send(response);
         }
 
         @Override
-        public void heard() {
-            agent.lookedAt();
+        public void onConsumed() {
+            agent.onProcessed();
         }
     }
 
-    private final class Agents implements LinkServerListener {
+    private final class AgentListener implements LinkServerListener {
         @Override
-        public void connected(AgentConnection agent) {
+        public void onConnected(AgentConnection agent) {
             LOG.info("{} is there", agent);
         }
 
         @Override
-        public void heartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
-            mustBeWhereItSays(from, heartbeat.sighting());
+        public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
+            verifyReportedAddress(from, heartbeat.report());
             // What is left out says nothing that the next one doesn't say better.
-            if (from.waits()) {
-                loop.heard(heartbeat, arrivedNanos, new Reply(from));
+            if (from.tryAddPending()) {
+                loop.submitHeartbeat(heartbeat, arrivedNanos, new AgentReplyPath(from));
             }
         }
 
         @Override
-        public void roundEnded() {
+        public void onBatchEnd() {
             loop.wake();
         }
 
         @Override
-        public void request(AgentConnection from, PeerRequest request) throws WireException {
+        public void onRequest(AgentConnection from, PeerLeaseRequest request) throws WireException {
             throw new WireException("frame: a request for a permission (must be a heartbeat: this is a master)");
         }
 
         @Override
-        public void disconnected(AgentConnection agent) {
+        public void onDisconnected(AgentConnection agent) {
             LOG.info("{} is gone", agent);
         }
     }
@@ -773,117 +788,119 @@ public final class MasterNode implements AutoCloseable {
      * Checks the server address that an agent reports, since clients and the other members are sent there. With TLS an agent's word
      * alone can't change a member's address, nor let a new member join.
      */
-    private void mustBeWhereItSays(AgentConnection from, Sighting said) throws WireException {
-        if (from.at(said.address().host())) {
+    private void verifyReportedAddress(AgentConnection from, MemberReport report) throws WireException {
+        if (from.matchesHost(report.address().host())) {
             return;
         }
-        Group group = loop.state().group(said.group());
-        Member known = group == null ? null : group.members().get(said.member());
-        if (known == null || !known.address().equals(said.address())) {
-            if (known != null) {
+        Group group = loop.state().group(report.group());
+        Member recorded = group == null ? null : group.members().get(report.member());
+        if (recorded == null || !recorded.address().equals(report.address())) {
+            if (recorded != null) {
                 // Otherwise the status would only show an unreachable agent.
                 Problem problem = Problem.warning(
                                 ProblemCode.MEMBER_ADDRESS_CHANGED,
-                                "The agent reports the address " + said.address() + ", but " + known.address()
+                                "The agent reports the address " + report.address() + ", but " + recorded.address()
                                         + " is recorded. Its certificate does not name the new host, so it is rejected.",
                                 "If the member has really moved, issue a certificate for the new host, then run 'hactl"
-                                        + " member confirm-address " + said.group() + " " + said.member()
+                                        + " member confirm-address " + report.group() + " " + report.member()
                                         + " --reason ...'.")
-                        .about(said.member());
-                refusals.put(
-                        said.group() + "/" + said.member(), new Refusal(said.group(), problem, Ticker.SYSTEM.nanos()));
+                        .withSubject(report.member());
+                rejections.put(
+                        report.group() + "/" + report.member(),
+                        new Rejection(report.group(), problem, Ticker.SYSTEM.nanos()));
             }
             throw new WireException(
-                    "member " + said.member() + " of group " + said.group() + " says that its server is at "
-                            + said.address() + (known == null ? "" : ", and it was at " + known.address())
+                    "member " + report.member() + " of group " + report.group() + " says that its server is at "
+                            + report.address() + (recorded == null ? "" : ", and it was at " + recorded.address())
                             + " (must be a host that its agent's certificate names)");
         }
     }
 
     private final class LoopObserver implements MasterLoop.Observer {
-        private boolean leads;
+        private boolean isLeader;
 
         /** True if names have changed since the last tick. */
-        private boolean namesAreNew;
+        private boolean dnsChanged;
 
         @Override
-        public void applied(ClusterState before, ClusterState after) {
-            metrics.applied(before, after, MasterLoop.newEvents(before, after), leads);
-            audit.offer(after.recent());
+        public void onApplied(ClusterState before, ClusterState after) {
+            metrics.onApplied(before, after, MasterLoop.newEvents(before, after), isLeader);
+            audit.offer(after.recentEvents());
             expectAgents(before, after);
-            if (ownDns != null) {
-                ownDns.applied(after);
+            if (embeddedDns != null) {
+                embeddedDns.onApplied(after);
             }
             if (!before.endpoints().equals(after.endpoints())) {
-                endpointChecks.want(after.endpoints());
-                metrics.endpoints(after.endpoints(), settings.sitesByRegion());
+                endpointChecker.setEndpoints(after.endpoints());
+                metrics.updateEndpoints(after.endpoints(), settings.sitesByRegion());
             }
             if (hooks != null) {
-                hooks.look(after);
+                hooks.startDueHooks(after);
             }
-            if (leads) {
-                want(before, after);
-                if (ownDns != null && before.namesIndex() != after.namesIndex()) {
-                    namesAreNew = true;
-                    tellTheOthers();
+            if (isLeader) {
+                publishChangedRecords(before, after);
+                if (embeddedDns != null && before.dnsIndex() != after.dnsIndex()) {
+                    dnsChanged = true;
+                    propagateCommitIndex();
                 }
             }
             if (sentinelGroups != null) {
-                sentinelGroups.applied(after);
+                sentinelGroups.onApplied(after);
             }
         }
 
         @Override
-        public void leading(boolean leading, long term, ClusterState state) {
-            leads = leading;
-            leadsSinceWallMillis = leading ? System.currentTimeMillis() : 0;
-            metrics.leading(leading);
+        public void onLeadershipChanged(boolean leading, long term, ClusterState state) {
+            isLeader = leading;
+            leaderSinceMillis = leading ? System.currentTimeMillis() : 0;
+            metrics.setLeader(leading);
             if (hooks != null) {
-                hooks.leading(leading);
-                hooks.look(state);
+                hooks.setLeader(leading);
+                hooks.startDueHooks(state);
             }
             if (leading) {
-                want(ClusterState.empty(), state);
+                publishChangedRecords(ClusterState.empty(), state);
             } else if (publisher != null) {
-                publisher.forgetAll();
+                publisher.removeAll();
                 classProblems.clear();
             }
         }
 
         @Override
-        public void tick(Arbiter arbiter, long nowNanos) {
+        public void onTick(Arbiter arbiter, long nowNanos) {
             if (log.leader() != null) {
                 leaderSeenNanos = nowNanos;
             }
-            if (namesAreNew) {
+            if (dnsChanged) {
                 // Once more: who hadn't stored the entry when a quorum had couldn't apply it when it was told.
-                namesAreNew = false;
-                tellTheOthers();
+                dnsChanged = false;
+                propagateCommitIndex();
             }
-            endpointRounds.tick(arbiter, nowNanos);
-            if (leads) {
+            endpointVotes.tick(arbiter, nowNanos);
+            if (isLeader) {
                 peerProblems.tick(nowNanos);
             }
             if (hooks != null) {
-                hooks.look(arbiter.state());
+                hooks.startDueHooks(arbiter.state());
             }
-            long recent = TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().silenceMillis());
-            refusals.values().removeIf(refusal -> nowNanos - refusal.nanos() > recent);
-            metrics.looked(
+            long retentionNanos =
+                    TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().heartbeatTimeoutMillis());
+            rejections.values().removeIf(rejection -> nowNanos - rejection.nanos() > retentionNanos);
+            metrics.update(
                     arbiter,
-                    loop.counts(),
+                    loop.counters(),
                     audit.problem() != null,
-                    TimeUnit.MILLISECONDS.toNanos(settings.timing().silenceMillis()),
+                    TimeUnit.MILLISECONDS.toNanos(settings.timing().heartbeatTimeoutMillis()),
                     nowNanos,
                     System.currentTimeMillis());
             if (sentinelGroups != null) {
                 sentinelGroups.tick(arbiter, nowNanos, System.currentTimeMillis());
             }
-            if (supervisor.present()) {
+            if (systemd.isEnabled()) {
                 int groups = arbiter.state().groups().size();
-                supervisor.status(
-                        (leads ? "leads" : "follows") + ", " + groups + " groups, log index " + loop.appliedIndex());
-                supervisor.turned(nowNanos);
+                systemd.notifyStatus(
+                        (isLeader ? "leads" : "follows") + ", " + groups + " groups, log index " + loop.appliedIndex());
+                systemd.keepAlive(nowNanos);
             }
         }
 
@@ -898,75 +915,72 @@ public final class MasterNode implements AutoCloseable {
                     InetAddress address = NetUtil.createInetAddressFromIpAddressString(
                             member.address().host());
                     if (address != null) {
-                        agents.expect(address);
+                        agents.addKnownAddress(address);
                     }
                 }
             }
         }
 
-        private void want(ClusterState before, ClusterState after) {
-            if (publisher == null || wantedNames == null) {
+        private void publishChangedRecords(ClusterState before, ClusterState after) {
+            if (publisher == null || recordPlanner == null) {
                 return;
             }
             for (Group group : after.changedSince(before)) {
                 if (!group.equals(before.group(group.name()))) {
-                    WantedNamesOfGroup.Reading reading = wantedNames.of(group);
-                    classProblems.put(group.name(), reading.problems());
-                    publisher.want(reading.names());
+                    GroupRecordPlanner.Plan plan = recordPlanner.plan(group);
+                    classProblems.put(group.name(), plan.problems());
+                    publisher.publish(plan.records());
                 }
             }
-            after.formerGroups().forEach((name, former) -> {
-                if (former.equals(before.formerGroups().get(name))) {
+            after.tombstones().forEach((name, tombstone) -> {
+                if (tombstone.equals(before.tombstones().get(name))) {
                     return;
                 }
                 classProblems.remove(name);
-                if (former.namesGone()) {
-                    publisher.forget(name);
-                    metrics.forgetNames(name);
+                if (tombstone.dnsRemoved()) {
+                    publisher.remove(name);
+                    metrics.removeDnsMetrics(name);
                 } else {
-                    publisher.want(wantedNames.ofFormerGroup(name, former));
+                    publisher.publish(recordPlanner.planDeletedGroup(name, tombstone));
                 }
             });
             for (EndpointGroup group : after.endpoints().values()) {
                 if (!group.equals(before.endpoints().get(group.name()))) {
-                    publisher.want(wantedNames.of(group, settings.sitesByRegion()));
+                    publisher.publish(recordPlanner.plan(group, settings.sitesByRegion()));
                 }
             }
-            after.formerEndpoints().forEach((name, index) -> {
-                if (!index.equals(before.formerEndpoints().get(name))) {
-                    publisher.want(wantedNames.ofFormerEndpoints(name, index));
+            after.removedEndpoints().forEach((name, index) -> {
+                if (!index.equals(before.removedEndpoints().get(name))) {
+                    publisher.publish(recordPlanner.planRemovedEndpoints(name, index));
                 }
             });
-            for (String name : before.formerEndpoints().keySet()) {
-                if (!after.formerEndpoints().containsKey(name)
+            for (String name : before.removedEndpoints().keySet()) {
+                if (!after.removedEndpoints().containsKey(name)
                         && !after.endpoints().containsKey(name)) {
-                    publisher.forget(name);
-                    metrics.forgetNames(name);
+                    publisher.remove(name);
+                    metrics.removeDnsMetrics(name);
                 }
             }
         }
 
         @Override
-        public void questioned(long nanos) {
-            metrics.questioned(nanos);
+        public void onReadsServed(long nanos) {
+            metrics.recordAdminRead(nanos);
         }
 
         @Override
-        public void refused(Heartbeat heartbeat, Problem problem) {
-            metrics.refusedHeartbeat();
-            String key =
-                    heartbeat.sighting().group() + "/" + heartbeat.sighting().member();
-            if (refusals.put(key, new Refusal(heartbeat.sighting().group(), problem, Ticker.SYSTEM.nanos())) == null) {
-                LOG.warn(
-                        "heartbeat of group {} refused: {}",
-                        heartbeat.sighting().group(),
-                        problem);
+        public void onHeartbeatRejected(Heartbeat heartbeat, Problem problem) {
+            metrics.recordRejectedHeartbeat();
+            String key = heartbeat.report().group() + "/" + heartbeat.report().member();
+            if (rejections.put(key, new Rejection(heartbeat.report().group(), problem, Ticker.SYSTEM.nanos()))
+                    == null) {
+                LOG.warn("heartbeat of group {} refused: {}", heartbeat.report().group(), problem);
             }
         }
 
         @Override
-        public void fault(String sentence, Throwable cause) {
-            faults.fault(sentence, cause);
+        public void onFatalError(String message, Throwable cause) {
+            fatalErrors.onFatalError(message, cause);
         }
     }
 
@@ -988,18 +1002,18 @@ public final class MasterNode implements AutoCloseable {
         if (sentinel != null) {
             sentinel.close();
         }
-        if (ownDns != null) {
-            ownDns.close();
+        if (embeddedDns != null) {
+            embeddedDns.close();
         }
         log.close();
         loop.close();
-        endpointChecks.close();
+        endpointChecker.close();
         if (publisher != null) {
             publisher.close();
         }
         audit.close();
-        if (renewal != null) {
-            renewal.close();
+        if (certReloader != null) {
+            certReloader.close();
         }
     }
 }

@@ -10,40 +10,40 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import org.haarbiter.admin.DnsView;
+import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.powerdns.PowerDnsApiSettings;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.dns.zonefile.ZoneFileSettings;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.master.admin.Access;
+import org.haarbiter.master.admin.AccessRole;
+import org.haarbiter.master.admin.Authorizer;
 import org.haarbiter.master.admin.ConsoleSettings;
-import org.haarbiter.master.admin.Role;
 import org.haarbiter.master.admin.TokenFile;
-import org.haarbiter.master.core.hearing.Blocking;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.Policies;
-import org.haarbiter.master.core.hearing.Storms;
-import org.haarbiter.master.core.hearing.WhenArbiterLost;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Masters;
-import org.haarbiter.master.core.state.OnNoAcknowledger;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
-import org.haarbiter.master.names.OwnZone;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.sentinel.SentinelSettings;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.OwnerOnlyFile;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.settings.SettingsReader;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
  * @param storage where the master keeps its files
  * @param timing the intervals and time limits
  * @param decisions the settings that the rules go by, beside the timing
- * @param names the settings of the DNS names; null if the arbiter has no DNS to keep
+ * @param dns the settings of the DNS names; null if the arbiter has no DNS to keep
  * @param security who must prove what to this master
  * @param hooks the executables that are run before and after switches; null for none
  * @param console the console's address and links
@@ -68,17 +68,17 @@ public record MasterSettings(
         boolean join,
         Storage storage,
         Timing timing,
-        Decisions decisions,
-        @Nullable Names names,
+        DecisionSettings decisions,
+        @Nullable Dns dns,
         Security security,
         @Nullable HookSettings hooks,
         ConsoleSettings console) {
 
     /** The default limit of lag, in ms: no reader is sent to a replica that lags more. */
-    static final int USUAL_READ_MAX_LAG_MILLIS = 10_000;
+    static final int DEFAULT_READ_MAX_LAG_MILLIS = 10_000;
 
     /** The longest that a failover may wait for a hook. No writes shall wait longer for a program whose running time is unknown. */
-    private static final int MOST_FAILOVER_WAIT_MILLIS = 1_000;
+    private static final int MAX_FAILOVER_WAIT_MILLIS = 1_000;
 
     private static final Pattern LABEL_WITH_GROUP = Pattern.compile("[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
 
@@ -110,21 +110,21 @@ public record MasterSettings(
      * The settings that the rules go by, beside the timing.
      *
      * @param policies the policies that groups get when they are adopted
-     * @param noAcknowledgerMillis how long commits may wait for acknowledgements that no replica gives before the arbiter acts
-     * @param whenArbiterLost what primaries do without masters
-     * @param drainMillis how long a planned switch may keep a primary drained
-     * @param adoptMillis how long an unambiguous topology must have stood before it is adopted
-     * @param storms the limits that apply when many groups lose their primaries at once
-     * @param blocking how long a group that failed over by itself waits before it does so again
+     * @param syncReplicaTimeoutMillis how long commits may wait for acknowledgements that no replica gives before the arbiter acts
+     * @param onQuorumLoss what primaries do without masters
+     * @param drainTimeoutMillis how long a planned switch may keep a primary drained
+     * @param adoptionDelayMillis how long an unambiguous topology must have stood before it is adopted
+     * @param massFailure the limits that apply when many groups lose their primaries at once
+     * @param cooldown how long a group that failed over by itself waits before it does so again
      */
-    public record Decisions(
-            Policies policies,
-            int noAcknowledgerMillis,
-            WhenArbiterLost whenArbiterLost,
-            int drainMillis,
-            int adoptMillis,
-            Storms storms,
-            Blocking blocking) {}
+    public record DecisionSettings(
+            DefaultPolicies policies,
+            int syncReplicaTimeoutMillis,
+            QuorumLossPolicy onQuorumLoss,
+            int drainTimeoutMillis,
+            int adoptionDelayMillis,
+            MassFailureSettings massFailure,
+            FailoverCooldown cooldown) {}
 
     /**
      * Who must prove what to this master.
@@ -149,21 +149,23 @@ public record MasterSettings(
      * @param sentinel the address for clients of Redis Sentinel; null if the master answers none
      */
     public record Addresses(
-            Endpoint raft,
-            Endpoint agents,
-            Endpoint admin,
+            HostPort raft,
+            HostPort agents,
+            HostPort admin,
             String site,
-            @Nullable Endpoint sentinel) {}
+            @Nullable HostPort sentinel) {}
 
     /**
      * The settings that say who may do what at the admin port.
      *
      * @param certificates the roles, by a name in the certificate or by {@code OU=UNIT}
      * @param tokensFile the file with the tokens of people and programs; null for none
-     * @param openMetrics whether everybody may read the metrics
+     * @param anonymousMetrics whether everybody may read the metrics
      */
     public record AccessSettings(
-            SortedMap<String, Role> certificates, @Nullable Path tokensFile, boolean openMetrics) {}
+            SortedMap<String, AccessRole> certificates,
+            @Nullable Path tokensFile,
+            boolean anonymousMetrics) {}
 
     /**
      * The settings of the groups' DNS names.
@@ -172,56 +174,56 @@ public record MasterSettings(
      * @param readName template of the name that holds the healthy replicas' addresses
      * @param ttlSeconds the TTL of both names
      * @param readMaxLagMillis the most lag that a replica in the read name may have
-     * @param limitMillis the longest an update or a read-back may take
-     * @param verifyMillis how often served names are read back again
+     * @param timeoutMillis the longest an update or a read-back may take
+     * @param verifyIntervalMillis how often served names are read back again
      * @param provider where the zone is, and how it is written
      */
-    public record Names(
+    public record Dns(
             String writeName,
             String readName,
             int ttlSeconds,
             int readMaxLagMillis,
-            int limitMillis,
-            int verifyMillis,
+            int timeoutMillis,
+            int verifyIntervalMillis,
             DnsSettings provider) {
 
         /** The zone that the masters answer for themselves; null where somebody else keeps it. */
-        public @Nullable OwnZone own() {
-            return provider instanceof OwnZone own ? own : null;
+        public @Nullable EmbeddedDnsSettings embedded() {
+            return provider instanceof EmbeddedDnsSettings found ? found : null;
         }
 
         /** The provider as the API shows it. */
         DnsView.Provider providerView() {
-            if (provider instanceof Rfc2136Settings update) {
+            if (provider instanceof Rfc2136Settings rfc2136) {
                 return new DnsView.Provider(
-                        DnsView.Provider.Kind.RFC2136, update.updateServer().toString());
+                        DnsView.Provider.Kind.RFC2136, rfc2136.updateServer().toString());
             }
             if (provider instanceof PowerDnsApiSettings api) {
                 return new DnsView.Provider(
                         DnsView.Provider.Kind.POWERDNS_API, api.server().toString());
             }
             return new DnsView.Provider(
-                    own() == null ? DnsView.Provider.Kind.ZONE_FILE : DnsView.Provider.Kind.EMBEDDED, "");
+                    embedded() == null ? DnsView.Provider.Kind.ZONE_FILE : DnsView.Provider.Kind.EMBEDDED, "");
         }
     }
 
     /** The sites for each region of the zone's clients, the nearest first; empty if all clients get the same answers. */
     SortedMap<String, List<String>> sitesByRegion() {
-        OwnZone zone = names == null ? null : names.own();
+        EmbeddedDnsSettings zone = dns == null ? null : dns.embedded();
         return zone == null ? new TreeMap<>() : zone.sitesByRegion();
     }
 
     /** This master's own addresses. */
-    public Addresses own() {
-        Addresses own = masters.get(name);
-        if (own == null) {
+    public Addresses self() {
+        Addresses found = masters.get(name);
+        if (found == null) {
             throw new IllegalStateException("master " + name + " isn't among " + masters.keySet());
         }
-        return own;
+        return found;
     }
 
     /** The name of the master with this Raft address; the address where the settings don't name it. */
-    String nameOf(Endpoint raft) {
+    String nameOf(HostPort raft) {
         for (Map.Entry<String, Addresses> master : masters.entrySet()) {
             if (master.getValue().raft().equals(raft)) {
                 return master.getKey();
@@ -246,23 +248,24 @@ public record MasterSettings(
         return SettingsReader.file(file).read(MasterSettings::from);
     }
 
-    static MasterSettings from(Section root) {
+    static MasterSettings from(SettingsSection root) {
         String name = root.name("name");
         TreeMap<String, Addresses> masters = new TreeMap<>();
-        List<Endpoint> seen = new ArrayList<>();
-        for (Map.Entry<String, Section> master : root.sectionMap("masters").entrySet()) {
-            Section section = master.getValue();
+        List<HostPort> seen = new ArrayList<>();
+        for (Map.Entry<String, SettingsSection> master :
+                root.sectionMap("masters").entrySet()) {
+            SettingsSection section = master.getValue();
             Addresses addresses = new Addresses(
-                    section.endpoint("raft"),
-                    section.endpoint("agents"),
-                    section.endpoint("admin"),
+                    section.hostPort("raft"),
+                    section.hostPort("agents"),
+                    section.hostPort("admin"),
                     section.name("site", ""),
-                    section.has("sentinel") ? section.endpoint("sentinel") : null);
-            List<Endpoint> all = new ArrayList<>(List.of(addresses.raft(), addresses.agents(), addresses.admin()));
+                    section.has("sentinel") ? section.hostPort("sentinel") : null);
+            List<HostPort> all = new ArrayList<>(List.of(addresses.raft(), addresses.agents(), addresses.admin()));
             if (addresses.sentinel() != null) {
                 all.add(addresses.sentinel());
             }
-            for (Endpoint endpoint : all) {
+            for (HostPort endpoint : all) {
                 section.check(!seen.contains(endpoint), "raft", endpoint, "every address may stand once in masters");
                 seen.add(endpoint);
             }
@@ -282,11 +285,11 @@ public record MasterSettings(
                 masters.size() + " masters",
                 "must be 1, 3 or 5 to found an arbiter cluster; a master that is added to one needs 'join: true'");
         Timing timing = Timing.read(root.section("timing"));
-        Section names = root.section("dns");
-        Section tls = root.section("tls");
-        Section access = root.section("access");
+        SettingsSection dns = root.section("dns");
+        SettingsSection tls = root.section("tls");
+        SettingsSection access = root.section("access");
         root.check(
-                !tls.given() || access.given(),
+                !tls.isPresent() || access.isPresent(),
                 "access",
                 "missing",
                 "must say who may do what where there is 'tls', such as access: {certificates: {alice: admin}}");
@@ -301,32 +304,32 @@ public record MasterSettings(
                         root.intAt("snapshot-every-entries", 1_000, 10, 1_000_000),
                         backups(root.section("backup"), dataDirectory)),
                 timing,
-                new Decisions(
+                new DecisionSettings(
                         policies(root, timing),
-                        root.intAt("no-acknowledger-millis", 10_000, timing.silenceMillis(), 86_400_000),
-                        root.oneOf("when-arbiter-lost", WhenArbiterLost.HOLD),
+                        root.intAt("no-acknowledger-millis", 10_000, timing.heartbeatTimeoutMillis(), 86_400_000),
+                        root.oneOf("when-arbiter-lost", QuorumLossPolicy.HOLD),
                         root.intAt("drain-millis", 5_000, 100, 600_000),
-                        root.intAt("adopt-millis", 2 * timing.silenceMillis(), 100, 600_000),
-                        storms(root.section("mass-failure"), timing),
-                        blocking(root.section("repeated-failover"))),
-                names.given() ? names(names) : null,
+                        root.intAt("adopt-millis", 2 * timing.heartbeatTimeoutMillis(), 100, 600_000),
+                        massFailure(root.section("mass-failure"), timing),
+                        cooldown(root.section("repeated-failover"))),
+                dns.isPresent() ? dns(dns) : null,
                 new Security(
                         sentinelCredentials(root),
-                        TlsSettings.ofArbiter(tls, root.name("cluster-id")),
-                        access(access, tls.given(), masters.get(name))),
+                        TlsSettings.readForArbiter(tls, root.name("cluster-id")),
+                        access(access, tls.isPresent(), masters.get(name))),
                 hooks(root.section("hooks")),
                 ConsoleSettings.read(root.section("console")));
     }
 
-    private static Backups backups(Section section, Path dataDirectory) {
+    private static Backups backups(SettingsSection section, Path dataDirectory) {
         return new Backups(
                 section.has("directory") ? section.path("directory") : Path.of(dataDirectory.normalize() + "-backups"),
                 section.intAt("interval-seconds", 3_600, 0, 604_800),
                 section.intAt("keep", 48, 1, 10_000));
     }
 
-    private static @Nullable HookSettings hooks(Section section) {
-        if (!section.given()) {
+    private static @Nullable HookSettings hooks(SettingsSection section) {
+        if (!section.isPresent()) {
             return null;
         }
         Path before = executable(section, "before");
@@ -338,10 +341,10 @@ public record MasterSettings(
                 after,
                 section.intAt("limit-millis", 10_000, 10, 600_000),
                 section.flag("veto", true),
-                section.intAt("failover-wait-millis", 0, 0, MOST_FAILOVER_WAIT_MILLIS));
+                section.intAt("failover-wait-millis", 0, 0, MAX_FAILOVER_WAIT_MILLIS));
     }
 
-    private static @Nullable Path executable(Section section, String key) {
+    private static @Nullable Path executable(SettingsSection section, String key) {
         if (!section.has(key)) {
             return null;
         }
@@ -354,16 +357,17 @@ public record MasterSettings(
         return file;
     }
 
-    private static @Nullable AccessSettings access(Section section, boolean encrypted, @Nullable Addresses own) {
-        if (!section.given()) {
+    private static @Nullable AccessSettings access(
+            SettingsSection section, boolean encrypted, @Nullable Addresses self) {
+        if (!section.isPresent()) {
             return null;
         }
-        Map<String, String> words = section.has("certificates") ? section.stringMap("certificates") : Map.of();
-        String problem = Access.problem(words);
-        section.check(problem == null, "certificates", words.keySet(), String.valueOf(problem));
-        TreeMap<String, Role> certificates = new TreeMap<>();
-        words.forEach((certificate, word) -> {
-            Role role = Access.role(word);
+        Map<String, String> roleNames = section.has("certificates") ? section.stringMap("certificates") : Map.of();
+        String problem = Authorizer.problem(roleNames);
+        section.check(problem == null, "certificates", roleNames.keySet(), String.valueOf(problem));
+        TreeMap<String, AccessRole> certificates = new TreeMap<>();
+        roleNames.forEach((certificate, roleName) -> {
+            AccessRole role = Authorizer.parseRole(roleName);
             if (role != null) {
                 certificates.put(certificate, role);
             }
@@ -372,10 +376,10 @@ public record MasterSettings(
         section.check(
                 encrypted || certificates.isEmpty(),
                 "certificates",
-                words.keySet(),
+                roleNames.keySet(),
                 "must be left out where the admin port has no TLS (section 'tls'): no certificate is shown there");
         section.check(
-                encrypted || tokens == null || own == null || own.admin().onLoopback(),
+                encrypted || tokens == null || self == null || self.admin().onLoopback(),
                 "tokens-file",
                 String.valueOf(tokens),
                 "must be left out where the admin port has no TLS (section 'tls') and isn't on loopback: a token would"
@@ -395,7 +399,7 @@ public record MasterSettings(
         return new AccessSettings(certificates, tokens, section.flag("open-metrics", false));
     }
 
-    private static @Nullable Credentials sentinelCredentials(Section root) {
+    private static @Nullable Credentials sentinelCredentials(SettingsSection root) {
         if (!root.has("sentinel-credentials-file")) {
             return null;
         }
@@ -411,81 +415,100 @@ public record MasterSettings(
     /** The settings for answering clients of Redis Sentinel; null if this master answers none. */
     @Nullable
     SentinelSettings sentinel() {
-        TreeMap<String, Endpoint> answering = new TreeMap<>();
+        TreeMap<String, HostPort> sentinelAddresses = new TreeMap<>();
         masters.forEach((master, addresses) -> {
             if (addresses.sentinel() != null) {
-                answering.put(master, addresses.sentinel());
+                sentinelAddresses.put(master, addresses.sentinel());
             }
         });
-        return answering.containsKey(name)
-                ? new SentinelSettings(clusterId, name, answering, security.sentinelCredentials())
+        return sentinelAddresses.containsKey(name)
+                ? new SentinelSettings(clusterId, name, sentinelAddresses, security.sentinelCredentials())
                 : null;
     }
 
-    private static Storms storms(Section section, Timing timing) {
-        Storms usual = Storms.usual(timing.silenceMillis());
-        return new Storms(
-                section.intAt("doubt-groups", usual.doubtGroups(), 1, 1_000_000),
-                section.intAt("doubt-percent", usual.doubtPercent(), 1, 100),
-                section.intAt("doubt-millis", usual.doubtMillis(), timing.silenceMillis(), 3_600_000),
-                section.intAt("switches-at-once", usual.atOnce(), 1, 1_000_000),
-                section.intAt("switches-at-once-per-site", usual.atOncePerSite(), 1, 1_000_000));
+    private static MassFailureSettings massFailure(SettingsSection section, Timing timing) {
+        MassFailureSettings defaults = MassFailureSettings.defaults(timing.heartbeatTimeoutMillis());
+        return new MassFailureSettings(
+                section.intAt("doubt-groups", defaults.minGroups(), 1, 1_000_000),
+                section.intAt("doubt-percent", defaults.minPercent(), 1, 100),
+                section.intAt(
+                        "doubt-millis", defaults.confirmTimeoutMillis(), timing.heartbeatTimeoutMillis(), 3_600_000),
+                section.intAt("switches-at-once", defaults.maxConcurrent(), 1, 1_000_000),
+                section.intAt("switches-at-once-per-site", defaults.maxConcurrentPerSite(), 1, 1_000_000));
     }
 
-    private static Blocking blocking(Section section) {
-        int first = section.intAt("block-millis", Blocking.USUAL.firstMillis(), 0, 86_400_000);
-        int most = section.intAt("block-most-millis", Math.max(first, Blocking.USUAL.mostMillis()), 0, 604_800_000);
-        section.check(most >= first, "block-most-millis", most, "must be at least block-millis, " + first);
-        return new Blocking(
-                first, most, section.intAt("forget-millis", Blocking.USUAL.forgetMillis(), 1_000, 604_800_000));
+    private static FailoverCooldown cooldown(SettingsSection section) {
+        int initialMillis = section.intAt("block-millis", FailoverCooldown.DEFAULTS.initialMillis(), 0, 86_400_000);
+        int maxMillis = section.intAt(
+                "block-most-millis", Math.max(initialMillis, FailoverCooldown.DEFAULTS.maxMillis()), 0, 604_800_000);
+        section.check(
+                maxMillis >= initialMillis,
+                "block-most-millis",
+                maxMillis,
+                "must be at least block-millis, " + initialMillis);
+        return new FailoverCooldown(
+                initialMillis,
+                maxMillis,
+                section.intAt("forget-millis", FailoverCooldown.DEFAULTS.resetAfterMillis(), 1_000, 604_800_000));
     }
 
-    private static Policies policies(Section root, Timing timing) {
-        Policy usual = policy(root, timing, Policy.LOSSLESS);
-        Section redis = root.section("redis");
-        long least = Limits.leastLagMillis(
-                timing.leaseMillis(), timing.driftPerMille(), timing.silenceMillis(), timing.gatherMillis());
-        Policy standIn = Policies.ASYNCHRONOUS.withMaxLagMillis(Math.max(least, Policies.ASYNCHRONOUS.maxLagMillis()));
-        Policy asynchronous = policy(redis, timing, standIn);
-        String problem = Policies.problem(PositionKind.REPLICATION_OFFSET, asynchronous.durability());
+    private static DefaultPolicies policies(SettingsSection root, Timing timing) {
+        Policy defaults = policy(root, timing, Policy.LOSSLESS);
+        SettingsSection redis = root.section("redis");
+        long minLagMillis = Timeouts.minLagLimitMillis(
+                timing.leaseMillis(),
+                timing.maxClockDriftPerMille(),
+                timing.heartbeatTimeoutMillis(),
+                timing.replicaWaitMillis());
+        Policy fallback = DefaultPolicies.ASYNCHRONOUS.withMaxLagMillis(
+                Math.max(minLagMillis, DefaultPolicies.ASYNCHRONOUS.maxLagMillis()));
+        Policy asynchronous = policy(redis, timing, fallback);
+        String problem = DefaultPolicies.problem(PositionKind.REPLICATION_OFFSET, asynchronous.durability());
         redis.check(
                 problem == null,
                 "durability",
                 asynchronous.durability().name().toLowerCase(Locale.ROOT),
                 String.valueOf(problem));
-        return new Policies(
-                usual,
-                problem == null ? asynchronous : standIn,
+        return new DefaultPolicies(
+                defaults,
+                problem == null ? asynchronous : fallback,
                 policy(root.section("elasticsearch"), timing, Policy.LOSSLESS));
     }
 
-    private static Policy policy(Section root, Timing timing, Policy usual) {
-        Durability durability = root.oneOf("durability", usual.durability());
+    private static Policy policy(SettingsSection root, Timing timing, Policy defaults) {
+        Durability durability = root.oneOf("durability", defaults.durability());
         int millis = root.intAt(
-                "max-lag-millis", durability == usual.durability() ? (int) usual.maxLagMillis() : 0, 0, 86_400_000);
+                "max-lag-millis",
+                durability == defaults.durability() ? (int) defaults.maxLagMillis() : 0,
+                0,
+                86_400_000);
         int transactions = root.intAt("max-lag-transactions", 0, 0, Integer.MAX_VALUE);
-        OnNoAcknowledger onNoAcknowledger = root.oneOf("on-no-acknowledger", usual.onNoAcknowledger());
-        String problem = Policy.problem(durability, millis, transactions, Policy.USUAL_PRIORITY);
-        long least = Limits.leastLagMillis(
-                timing.leaseMillis(), timing.driftPerMille(), timing.silenceMillis(), timing.gatherMillis());
+        NoSyncReplicaPolicy onNoSyncReplica = root.oneOf("on-no-acknowledger", defaults.onNoSyncReplica());
+        String problem = Policy.problem(durability, millis, transactions, Policy.DEFAULT_PRIORITY);
+        long minLagMillis = Timeouts.minLagLimitMillis(
+                timing.leaseMillis(),
+                timing.maxClockDriftPerMille(),
+                timing.heartbeatTimeoutMillis(),
+                timing.replicaWaitMillis());
         root.check(
-                durability != Durability.BOUNDED || millis == 0 || millis >= least,
+                durability != Durability.BOUNDED || millis == 0 || millis >= minLagMillis,
                 "max-lag-millis",
                 millis,
-                "must be at least " + least + ", a lease, a silence and the gathering of replicas, or 0 for any");
+                "must be at least " + minLagMillis
+                        + ", a lease, a silence and the gathering of replicas, or 0 for any");
         root.check(problem == null, "durability", durability.name().toLowerCase(Locale.ROOT), String.valueOf(problem));
         return problem == null
-                ? new Policy(durability, millis, transactions, onNoAcknowledger, Policy.USUAL_PRIORITY)
-                : usual;
+                ? new Policy(durability, millis, transactions, onNoSyncReplica, Policy.DEFAULT_PRIORITY)
+                : defaults;
     }
 
-    private static Names names(Section section) {
-        return new Names(
+    private static Dns dns(SettingsSection section) {
+        return new Dns(
                 section.string("write-name", "{group}-rw", LABEL_WITH_GROUP, "a name with {group} in it"),
                 section.string("read-name", "{group}-ro", LABEL_WITH_GROUP, "a name with {group} in it"),
                 // Not 0: resolvers that serve expired answers have been seen to keep such a name for ever.
                 section.intAt("ttl-seconds", 1, 0, 86_400),
-                section.intAt("read-max-lag-millis", USUAL_READ_MAX_LAG_MILLIS, 100, 86_400_000),
+                section.intAt("read-max-lag-millis", DEFAULT_READ_MAX_LAG_MILLIS, 100, 86_400_000),
                 section.intAt("limit-millis", 1_000, 50, 60_000),
                 section.intAt("verify-millis", 30_000, 100, 3_600_000),
                 provider(section));
@@ -499,19 +522,19 @@ public record MasterSettings(
         EMBEDDED
     }
 
-    private static DnsSettings provider(Section section) {
+    private static DnsSettings provider(SettingsSection section) {
         String zone = section.string("zone");
         return switch (section.oneOf("provider", Provider.RFC2136)) {
             case RFC2136 -> rfc2136(section, zone);
             case POWERDNS_API -> powerDnsApi(section, zone);
             case ZONE_FILE -> zoneFile(section, zone);
-            case EMBEDDED -> OwnZone.read(section, zone);
+            case EMBEDDED -> EmbeddedDnsSettings.read(section, zone);
         };
     }
 
-    private static DnsSettings rfc2136(Section section, String zone) {
-        Endpoint server = numeric(section, "update-server", section.endpoint("update-server"));
-        List<Endpoint> authoritative = section.endpoints("authoritative-servers", 1, 32);
+    private static DnsSettings rfc2136(SettingsSection section, String zone) {
+        HostPort server = requireIpAddress(section, "update-server", section.hostPort("update-server"));
+        List<HostPort> authoritative = section.hostPorts("authoritative-servers", 1, 32);
         String algorithm = section.string("algorithm", Rfc2136Settings.DEFAULT_ALGORITHM);
         Path keyFile = section.path("key-file");
         String keyName = "unread";
@@ -535,13 +558,13 @@ public record MasterSettings(
                     1);
         } catch (IllegalArgumentException e) {
             section.check(false, "zone", zone, String.valueOf(e.getMessage()));
-            return nothing();
+            return invalidProvider();
         }
     }
 
-    private static DnsSettings powerDnsApi(Section section, String zone) {
-        Endpoint server = numeric(section, "api-server", section.endpoint("api-server"));
-        List<Endpoint> authoritative = section.endpoints("authoritative-servers", 1, 32);
+    private static DnsSettings powerDnsApi(SettingsSection section, String zone) {
+        HostPort server = requireIpAddress(section, "api-server", section.hostPort("api-server"));
+        List<HostPort> authoritative = section.hostPorts("authoritative-servers", 1, 32);
         String serverId = section.string("api-server-id", PowerDnsApiSettings.DEFAULT_SERVER_ID);
         Path keyFile = section.path("api-key-file");
         Path ca = section.has("ca-file") ? section.path("ca-file") : null;
@@ -553,7 +576,7 @@ public record MasterSettings(
         }
         try {
             if (ca != null) {
-                Tls.trusting(ca);
+                TlsContext.trustingContext(ca);
             }
         } catch (SettingsException e) {
             section.check(false, "ca-file", String.valueOf(ca), "must hold certificates: " + e.getMessage());
@@ -563,29 +586,29 @@ public record MasterSettings(
                     zone, server, serverId, ca, key, authoritative.isEmpty() ? List.of(server) : authoritative);
         } catch (IllegalArgumentException e) {
             section.check(false, "zone", zone, String.valueOf(e.getMessage()));
-            return nothing();
+            return invalidProvider();
         }
     }
 
-    private static DnsSettings zoneFile(Section section, String zone) {
+    private static DnsSettings zoneFile(SettingsSection section, String zone) {
         Path file = section.path("file");
         ZoneFileSettings.Format format = section.oneOf("format", ZoneFileSettings.Format.class);
         String soa = section.has("soa") ? section.string("soa") : null;
         // Without a shell and its quoting: whoever needs more names a script.
         String command = section.string("reload-command", "").strip();
         List<String> reload = command.isEmpty() ? List.of() : List.of(command.split("\\s+", -1));
-        int limitMillis = section.intAt("reload-limit-millis", 2_000, 10, 60_000);
-        List<Endpoint> authoritative = section.endpoints("authoritative-servers", 0, 32);
+        int timeoutMillis = section.intAt("reload-limit-millis", 2_000, 10, 60_000);
+        List<HostPort> authoritative = section.hostPorts("authoritative-servers", 0, 32);
         try {
-            return new ZoneFileSettings(zone, file, format, soa, reload, limitMillis, authoritative);
+            return new ZoneFileSettings(zone, file, format, soa, reload, timeoutMillis, authoritative);
         } catch (IllegalArgumentException e) {
             section.check(false, "zone", zone, String.valueOf(e.getMessage()));
-            return nothing();
+            return invalidProvider();
         }
     }
 
     /** A placeholder for DNS settings that have a mistake. The mistake is reported, and the placeholder is never opened. */
-    private static DnsSettings nothing() {
+    private static DnsSettings invalidProvider() {
         return new DnsSettings() {
             @Override
             public String zone() {
@@ -599,9 +622,9 @@ public record MasterSettings(
         };
     }
 
-    private static Endpoint numeric(Section section, String key, Endpoint endpoint) {
+    private static HostPort requireIpAddress(SettingsSection section, String key, HostPort endpoint) {
         boolean literal = endpoint.host().matches("[0-9.]+") || endpoint.host().indexOf(':') >= 0;
         section.check(literal, key, endpoint, "must be an address, not a host name");
-        return literal ? endpoint : new Endpoint("127.0.0.1", endpoint.port());
+        return literal ? endpoint : new HostPort("127.0.0.1", endpoint.port());
     }
 }

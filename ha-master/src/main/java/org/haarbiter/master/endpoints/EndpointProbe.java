@@ -35,8 +35,8 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLParameters;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,10 +44,10 @@ import org.jspecify.annotations.Nullable;
  * Follows no redirect. Confined to its event loop.
  */
 final class EndpointProbe {
-    private static final int MOST_HEADER_BYTES = 16 * 1024;
-    private static final int MOST_LINE_BYTES = 4 * 1024;
-    private static final int MOST_DETAIL = 160;
-    private static final int FAREWELL_MILLIS = 100;
+    private static final int MAX_HEADER_BYTES = 16 * 1024;
+    private static final int MAX_LINE_BYTES = 4 * 1024;
+    private static final int MAX_DETAIL_LENGTH = 160;
+    private static final int CLOSE_NOTIFY_MILLIS = 100;
     private static final int HTTP_PORT = 80;
     private static final int HTTPS_PORT = 443;
 
@@ -65,36 +65,36 @@ final class EndpointProbe {
     record Outcome(Result result, String detail) {}
 
     private final EventLoop loop;
-    private final TlsClients tls;
+    private final TlsClientContexts tls;
     private final Ticker ticker;
     private final String address;
     private final EndpointCheck check;
-    private final Consumer<Outcome> done;
+    private final Consumer<Outcome> onDone;
 
     private String step = "connecting";
-    private long dueNanos;
-    private boolean ended;
+    private long deadlineNanos;
+    private boolean finished;
     private @Nullable Channel channel;
-    private @Nullable ScheduledFuture<?> limit;
+    private @Nullable ScheduledFuture<?> timeoutTask;
 
     /**
      * Prepares the check.
      *
-     * @param done gets the outcome; called on the loop, once, with nothing left open
+     * @param onDone gets the outcome; called on the loop, once, with nothing left open
      */
     EndpointProbe(
             EventLoop loop,
-            TlsClients tls,
+            TlsClientContexts tls,
             Ticker ticker,
             String address,
             EndpointCheck check,
-            Consumer<Outcome> done) {
+            Consumer<Outcome> onDone) {
         this.loop = loop;
         this.tls = tls;
         this.ticker = ticker;
         this.address = address;
         this.check = check;
-        this.done = done;
+        this.onDone = onDone;
     }
 
     /**
@@ -103,9 +103,9 @@ final class EndpointProbe {
      * @throws IllegalStateException if this master can't do TLS; then nothing is open
      */
     void start() {
-        SslContext context = check.kind().encrypts() ? tls.context(check.trusted()) : null;
-        dueNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis());
-        limit = loop.schedule(this::late, check.timeoutMillis(), TimeUnit.MILLISECONDS);
+        SslContext context = check.kind().usesTls() ? tls.context(check.verifyCertificate()) : null;
+        deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis());
+        timeoutTask = loop.schedule(this::onTimeout, check.timeoutMillis(), TimeUnit.MILLISECONDS);
         ChannelFuture connecting = new Bootstrap()
                 .group(loop)
                 .channel(NioSocketChannel.class)
@@ -115,65 +115,65 @@ final class EndpointProbe {
                 .handler(new ChannelInitializer<SocketChannel>() {
                     @Override
                     protected void initChannel(SocketChannel socket) {
-                        prepare(socket, context);
+                        initPipeline(socket, context);
                     }
                 })
                 .connect(new InetSocketAddress(address, check.port()));
         channel = connecting.channel();
         connecting.addListener(connected -> {
             if (!connected.isSuccess()) {
-                failed(connected.cause());
+                onFailure(connected.cause());
             } else if (check.kind() == EndpointCheck.Kind.TCP) {
-                end(Result.SUCCESS, "connected");
+                finish(Result.SUCCESS, "connected");
             } else if (check.kind() == EndpointCheck.Kind.HTTP) {
-                ask(connecting.channel());
+                sendRequest(connecting.channel());
             } else {
                 step = "TLS handshake";
             }
         });
     }
 
-    private void prepare(SocketChannel socket, @Nullable SslContext context) {
+    private void initPipeline(SocketChannel socket, @Nullable SslContext context) {
         if (context != null) {
-            SslHandler handler = encrypting(socket, context);
+            SslHandler handler = newSslHandler(socket, context);
             socket.pipeline().addLast(handler);
-            handler.handshakeFuture().addListener(shaken -> {
-                if (!shaken.isSuccess()) {
-                    failed(shaken.cause());
+            handler.handshakeFuture().addListener(handshake -> {
+                if (!handshake.isSuccess()) {
+                    onFailure(handshake.cause());
                 } else if (check.kind() == EndpointCheck.Kind.TLS) {
-                    end(Result.SUCCESS, handler.engine().getSession().getProtocol() + " handshake done");
+                    finish(Result.SUCCESS, handler.engine().getSession().getProtocol() + " handshake done");
                 } else {
-                    ask(socket);
+                    sendRequest(socket);
                 }
             });
         }
-        if (check.kind().asks()) {
+        if (check.kind().isHttp()) {
             socket.pipeline()
                     .addLast(new HttpClientCodec(
                             new HttpDecoderConfig()
-                                    .setMaxInitialLineLength(MOST_LINE_BYTES)
-                                    .setMaxHeaderSize(MOST_HEADER_BYTES),
+                                    .setMaxInitialLineLength(MAX_LINE_BYTES)
+                                    .setMaxHeaderSize(MAX_HEADER_BYTES),
                             false,
                             false))
-                    .addLast(new Answer());
+                    .addLast(new ResponseHandler());
         }
-        socket.pipeline().addLast(new Last());
+        socket.pipeline().addLast(new TailHandler());
     }
 
-    private SslHandler encrypting(SocketChannel socket, SslContext context) {
+    private SslHandler newSslHandler(SocketChannel socket, SslContext context) {
         SslHandler handler =
                 context.newHandler(socket.alloc(), check.host().isEmpty() ? address : check.host(), check.port());
         SSLParameters parameters = handler.engine().getSSLParameters();
         // Without a trusted authority the name in a certificate proves nothing.
-        parameters.setEndpointIdentificationAlgorithm(check.trusted() ? "HTTPS" : "");
+        parameters.setEndpointIdentificationAlgorithm(check.verifyCertificate() ? "HTTPS" : "");
         handler.engine().setSSLParameters(parameters);
         // The limit is kept for all steps together; nobody waits for a farewell.
         handler.setHandshakeTimeoutMillis(0);
-        handler.setCloseNotifyFlushTimeoutMillis(FAREWELL_MILLIS);
+        handler.setCloseNotifyFlushTimeoutMillis(CLOSE_NOTIFY_MILLIS);
         return handler;
     }
 
-    private void ask(Channel to) {
+    private void sendRequest(Channel connection) {
         step = "waiting for an answer to GET " + check.path();
         DefaultFullHttpRequest request =
                 new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, check.path(), Unpooled.EMPTY_BUFFER);
@@ -182,9 +182,9 @@ final class EndpointProbe {
                 .set(HttpHeaderNames.CONNECTION, HttpHeaderValues.CLOSE)
                 .set(HttpHeaderNames.ACCEPT, "*/*")
                 .set(HttpHeaderNames.USER_AGENT, "ha-arbiter-check");
-        to.writeAndFlush(request).addListener(sent -> {
+        connection.writeAndFlush(request).addListener(sent -> {
             if (!sent.isSuccess()) {
-                failed(sent.cause());
+                onFailure(sent.cause());
             }
         });
     }
@@ -192,26 +192,26 @@ final class EndpointProbe {
     private String hostHeader() {
         String literal = address.indexOf(':') < 0 ? address : "[" + address + "]";
         String host = check.host().isEmpty() ? literal : check.host();
-        int usual = check.kind() == EndpointCheck.Kind.HTTPS ? HTTPS_PORT : HTTP_PORT;
-        return check.port() == usual ? host : host + ":" + check.port();
+        int defaultPort = check.kind() == EndpointCheck.Kind.HTTPS ? HTTPS_PORT : HTTP_PORT;
+        return check.port() == defaultPort ? host : host + ":" + check.port();
     }
 
     /** Ends the check at once, without a finding. On the loop. */
-    void abandon() {
-        end(Result.UNKNOWN, "abandoned, " + step);
+    void cancel() {
+        finish(Result.UNKNOWN, "abandoned, " + step);
     }
 
-    private void late() {
-        long behindNanos = ticker.nanos() - dueNanos;
-        if (behindNanos > TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis()) / 2) {
+    private void onTimeout() {
+        long overrunNanos = ticker.nanos() - deadlineNanos;
+        if (overrunNanos > TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis()) / 2) {
             // Its own clock has run on without it: the silence may be this master's.
-            end(Result.UNKNOWN, "this master stood still while " + step);
+            finish(Result.UNKNOWN, "this master stood still while " + step);
         } else {
-            end(Result.FAILURE, "nothing within " + check.timeoutMillis() + " ms, " + step);
+            finish(Result.FAILURE, "nothing within " + check.timeoutMillis() + " ms, " + step);
         }
     }
 
-    private void failed(@Nullable Throwable cause) {
+    private void onFailure(@Nullable Throwable cause) {
         Throwable root = cause;
         while (root != null && root.getCause() != null) {
             root = root.getCause();
@@ -220,60 +220,61 @@ final class EndpointProbe {
                 ? "no reason given"
                 : root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
         // What this master has too little of is no fault of the endpoint.
-        boolean own = root instanceof BindException || text.contains("Too many open files");
-        end(own ? Result.UNKNOWN : Result.FAILURE, step + ": " + text);
+        boolean localFailure = root instanceof BindException || text.contains("Too many open files");
+        finish(localFailure ? Result.UNKNOWN : Result.FAILURE, step + ": " + text);
     }
 
-    private void end(Result result, String detail) {
-        if (ended) {
+    private void finish(Result result, String detail) {
+        if (finished) {
             return;
         }
-        ended = true;
-        if (limit != null) {
-            limit.cancel(false);
+        finished = true;
+        if (timeoutTask != null) {
+            timeoutTask.cancel(false);
         }
         String cleaned = detail.strip().replaceAll("\\p{Cntrl}+", " ");
         Outcome outcome = new Outcome(
-                result, cleaned.length() <= MOST_DETAIL ? cleaned : cleaned.substring(0, MOST_DETAIL - 3) + "...");
-        Channel open = channel;
-        if (open == null) {
-            done.accept(outcome);
+                result,
+                cleaned.length() <= MAX_DETAIL_LENGTH ? cleaned : cleaned.substring(0, MAX_DETAIL_LENGTH - 3) + "...");
+        Channel openChannel = channel;
+        if (openChannel == null) {
+            onDone.accept(outcome);
         } else {
-            open.close().addListener(closed -> done.accept(outcome));
+            openChannel.close().addListener(closed -> onDone.accept(outcome));
         }
     }
 
     /** Reads the answer to the request. */
-    private final class Answer extends SimpleChannelInboundHandler<HttpObject> {
+    private final class ResponseHandler extends SimpleChannelInboundHandler<HttpObject> {
         private final byte[] expected = check.expectedBody().getBytes(StandardCharsets.UTF_8);
         private final ByteBuf body = Unpooled.buffer(0, EndpointCheck.BODY_LIMIT_BYTES);
         private int status;
         private int bodyBytes;
-        private boolean preliminary;
+        private boolean informational;
 
         @Override
-        protected void channelRead0(ChannelHandlerContext context, HttpObject part) {
-            if (!part.decoderResult().isSuccess()) {
+        protected void channelRead0(ChannelHandlerContext context, HttpObject message) {
+            if (!message.decoderResult().isSuccess()) {
                 step = "reading the answer to GET " + check.path() + ", which is no HTTP";
-                failed(part.decoderResult().cause());
+                onFailure(message.decoderResult().cause());
                 return;
             }
-            if (part instanceof HttpResponse response) {
-                begins(response);
+            if (message instanceof HttpResponse response) {
+                onResponse(response);
             }
-            if (!ended && !preliminary && part instanceof HttpContent content) {
-                goesOn(content);
+            if (!finished && !informational && message instanceof HttpContent content) {
+                onContent(content);
             }
-            preliminary &= !(part instanceof LastHttpContent);
+            informational &= !(message instanceof LastHttpContent);
         }
 
-        private void begins(HttpResponse response) {
+        private void onResponse(HttpResponse response) {
             status = response.status().code();
-            preliminary = response.status().codeClass() == HttpStatusClass.INFORMATIONAL && status != 101;
-            boolean right =
+            informational = response.status().codeClass() == HttpStatusClass.INFORMATIONAL && status != 101;
+            boolean statusMatches =
                     check.expectedStatus() == 0 ? status >= 200 && status <= 399 : status == check.expectedStatus();
-            if (!preliminary && !right) {
-                end(
+            if (!informational && !statusMatches) {
+                finish(
                         Result.FAILURE,
                         "answered with status " + status + " (expected "
                                 + (check.expectedStatus() == 0 ? "200 to 399" : check.expectedStatus()) + ")");
@@ -281,18 +282,18 @@ final class EndpointProbe {
             step = "reading the body of an answer with status " + status;
         }
 
-        private void goesOn(HttpContent content) {
-            ByteBuf piece = content.content();
-            bodyBytes += piece.readableBytes();
+        private void onContent(HttpContent content) {
+            ByteBuf chunk = content.content();
+            bodyBytes += chunk.readableBytes();
             if (expected.length > 0) {
-                body.writeBytes(piece, Math.min(piece.readableBytes(), body.maxWritableBytes()));
-                if (holdsExpected()) {
-                    end(Result.SUCCESS, "answered with status " + status + " and the expected body");
+                body.writeBytes(chunk, Math.min(chunk.readableBytes(), body.maxWritableBytes()));
+                if (containsExpected()) {
+                    finish(Result.SUCCESS, "answered with status " + status + " and the expected body");
                     return;
                 }
             }
             if (bodyBytes >= EndpointCheck.BODY_LIMIT_BYTES || content instanceof LastHttpContent) {
-                end(
+                finish(
                         expected.length == 0 ? Result.SUCCESS : Result.FAILURE,
                         "answered with status " + status
                                 + (expected.length == 0
@@ -307,7 +308,7 @@ final class EndpointProbe {
             }
         }
 
-        private boolean holdsExpected() {
+        private boolean containsExpected() {
             return body.toString(StandardCharsets.ISO_8859_1)
                     .contains(new String(expected, StandardCharsets.ISO_8859_1));
         }
@@ -319,15 +320,15 @@ final class EndpointProbe {
     }
 
     /** The last handler, for the events that no other handler has taken. */
-    private final class Last extends ChannelInboundHandlerAdapter {
+    private final class TailHandler extends ChannelInboundHandlerAdapter {
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            end(Result.FAILURE, "closed by the endpoint, " + step);
+            finish(Result.FAILURE, "closed by the endpoint, " + step);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            failed(cause);
+            onFailure(cause);
         }
     }
 }

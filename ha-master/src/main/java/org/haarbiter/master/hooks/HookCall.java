@@ -8,43 +8,43 @@ import java.util.TreeMap;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.Switches.End;
-import org.haarbiter.master.core.state.Switches.Switch;
+import org.haarbiter.master.core.state.PendingHooks.End;
+import org.haarbiter.master.core.state.PendingHooks.Switch;
 
 /**
  * One run of a hook that is due for a switch. The "before" hook is due while the switch is under way, the "after" hook once it
  * is over.
  *
  * @param group the group as the log has it
- * @param of the switch
+ * @param switchInfo the switch
  */
-record HookCall(Group group, Switch of) {
+record HookCall(Group group, Switch switchInfo) {
 
     /** The hook calls that are due, in the order of the groups' names, and within a group in the order of its switches. */
     static List<HookCall> due(Iterable<Group> groups) {
         List<HookCall> due = new ArrayList<>();
         for (Group group : groups) {
-            for (Switch one : group.switches().list()) {
-                if (one.hookBeforeDue() || one.hookAfterDue()) {
-                    due.add(new HookCall(group, one));
+            for (Switch each : group.pendingHooks().switches()) {
+                if (each.isHookBeforeDue() || each.isHookAfterDue()) {
+                    due.add(new HookCall(group, each));
                 }
             }
         }
         return due;
     }
 
-    boolean before() {
-        return of.end() == null;
+    boolean isBefore() {
+        return switchInfo.end() == null;
     }
 
-    String word() {
-        return before() ? "before" : "after";
+    String hookName() {
+        return isBefore() ? "before" : "after";
     }
 
     /** The index of the log entry that made this call due: the entry with which the switch began, or ended. */
     long index() {
-        End end = of.end();
-        return end == null ? of.index() : end.index();
+        End end = switchInfo.end();
+        return end == null ? switchInfo.index() : end.index();
     }
 
     /**
@@ -53,54 +53,58 @@ record HookCall(Group group, Switch of) {
      * @param text how the hook ended
      * @param details further details for the switch log
      */
-    FleetEntries.HookRan ran(String text, SortedMap<String, String> details, long wallMillis) {
-        TreeMap<String, String> all = new TreeMap<>(details);
-        all.put("hook", word());
-        return new FleetEntries.HookRan(group.name(), of.epoch(), index(), text, all, wallMillis);
+    FleetEntries.HookFinished toLogEntry(String text, SortedMap<String, String> details, long timestampMillis) {
+        TreeMap<String, String> allDetails = new TreeMap<>(details);
+        allDetails.put("hook", hookName());
+        return new FleetEntries.HookFinished(
+                group.name(), switchInfo.epoch(), index(), text, allDetails, timestampMillis);
     }
 
     /** The environment variables for the hook's executable. */
     SortedMap<String, String> environment() {
         TreeMap<String, String> environment = new TreeMap<>();
-        End end = of.end();
+        End end = switchInfo.end();
         boolean completed = end != null && end.completed();
-        environment.put("HA_HOOK", word());
+        environment.put("HA_HOOK", hookName());
         environment.put("HA_GROUP", group.name());
         environment.put("HA_ENGINE", group.engine());
-        environment.put("HA_KIND", of.planned() ? "switchover" : "failover");
-        environment.put("HA_EPOCH", Long.toString(of.epoch()));
-        environment.put("HA_BY", of.by());
-        environment.put("HA_REASON", of.reason());
+        environment.put("HA_KIND", switchInfo.switchover() ? "switchover" : "failover");
+        environment.put("HA_EPOCH", Long.toString(switchInfo.epoch()));
+        environment.put("HA_BY", switchInfo.actor());
+        environment.put("HA_REASON", switchInfo.reason());
         environment.put("HA_OUTCOME", end == null ? "" : completed ? "completed" : "given-up");
         environment.put("HA_OUTCOME_REASON", end == null ? "" : end.reason());
-        member(environment, "HA_OLD_PRIMARY", of.from());
-        member(environment, "HA_NEW_PRIMARY", end == null || completed ? of.to() : of.from());
-        asOrchestrator(environment, completed);
+        putMember(environment, "HA_OLD_PRIMARY", switchInfo.from());
+        putMember(environment, "HA_NEW_PRIMARY", end == null || completed ? switchInfo.to() : switchInfo.from());
+        putOrchestratorVariables(environment, completed);
         return environment;
     }
 
-    private void member(Map<String, String> environment, String name, String member) {
-        Member known = group.members().get(member);
-        environment.put(name, member);
-        environment.put(name + "_HOST", known == null ? "" : known.address().host());
+    private void putMember(Map<String, String> environment, String prefix, String member) {
+        Member found = group.members().get(member);
+        environment.put(prefix, member);
+        environment.put(prefix + "_HOST", found == null ? "" : found.address().host());
         environment.put(
-                name + "_PORT",
-                known == null ? "" : Integer.toString(known.address().port()));
+                prefix + "_PORT",
+                found == null ? "" : Integer.toString(found.address().port()));
     }
 
     /** Adds the variables that orchestrator gives its hooks, as far as there are values for them. */
-    private void asOrchestrator(Map<String, String> environment, boolean completed) {
+    private void putOrchestratorVariables(Map<String, String> environment, boolean completed) {
         List<String> replicas = group.members().values().stream()
-                .filter(member -> !member.name().equals(of.from()))
+                .filter(member -> !member.name().equals(switchInfo.from()))
                 .map(member -> member.address().toString())
                 .toList();
         environment.put("ORC_FAILURE_TYPE", "DeadMaster");
         environment.put("ORC_INSTANCE_TYPE", "master");
         environment.put("ORC_IS_MASTER", "true");
         environment.put("ORC_IS_CO_MASTER", "false");
-        environment.put("ORC_FAILURE_DESCRIPTION", of.reason());
+        environment.put("ORC_FAILURE_DESCRIPTION", switchInfo.reason());
         environment.put(
-                "ORC_COMMAND", of.planned() ? "graceful-master-takeover" : of.byHand() ? "force-master-failover" : "");
+                "ORC_COMMAND",
+                switchInfo.switchover()
+                        ? "graceful-master-takeover"
+                        : switchInfo.manual() ? "force-master-failover" : "");
         environment.put("ORC_FAILED_HOST", environment.getOrDefault("HA_OLD_PRIMARY_HOST", ""));
         environment.put("ORC_FAILED_PORT", environment.getOrDefault("HA_OLD_PRIMARY_PORT", ""));
         environment.put("ORC_FAILURE_CLUSTER", group.name());
@@ -111,7 +115,7 @@ record HookCall(Group group, Switch of) {
         if (completed) {
             environment.put("ORC_SUCCESSOR_HOST", environment.getOrDefault("HA_NEW_PRIMARY_HOST", ""));
             environment.put("ORC_SUCCESSOR_PORT", environment.getOrDefault("HA_NEW_PRIMARY_PORT", ""));
-            environment.put("ORC_SUCCESSOR_ALIAS", of.to());
+            environment.put("ORC_SUCCESSOR_ALIAS", switchInfo.to());
         }
     }
 }

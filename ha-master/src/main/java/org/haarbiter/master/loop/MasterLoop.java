@@ -20,29 +20,29 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.codec.StateCodec;
-import org.haarbiter.master.core.Answering;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.Testimony;
-import org.haarbiter.master.core.hearing.Testimony.MemberName;
-import org.haarbiter.master.core.rules.Outcome;
+import org.haarbiter.master.core.HeartbeatResponder;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.PeerLivenessReport;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.raft.LogListener;
 import org.haarbiter.master.raft.NotLeaderException;
 import org.haarbiter.master.raft.ReplicatedLog;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Answer;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,55 +51,55 @@ import org.slf4j.LoggerFactory;
  * Runs an {@link Arbiter} over a {@link ReplicatedLog}. One thread owns the arbiter; everything else hands it events
  * through a bounded inbox. The log's own thread only applies entries to the state, which is immutable.
  *
- * <p>Who may be answered, and when, is {@link Answering}'s decision: this class sends what that says, and asks the quorum when it says
+ * <p>Who may be answered, and when, is {@link HeartbeatResponder}'s decision: this class sends what that says, and asks the quorum when it says
  * so.
  */
 public final class MasterLoop implements LogListener, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterLoop.class);
-    private static final int HELD_LIMIT = 100;
-    private static final int INBOX_LIMIT = 65_536;
+    private static final int MAX_DEFERRED_COMMANDS = 100;
+    private static final int INBOX_CAPACITY = 65_536;
 
     /** While the inbox never runs empty, leases are still renewed after every so many events. */
-    private static final int EVENTS_IN_A_ROW = 2_000;
+    private static final int MAX_EVENTS_PER_BATCH = 2_000;
 
     /** Sends an answer to the agent from which a heartbeat came; must not block. */
     @FunctionalInterface
     public interface ReplyPath {
         /** Sends the answer, or drops it: the next answer says it all again. */
-        void send(Answer answer);
+        void send(HeartbeatResponse response);
 
         /** The heartbeat was looked at, or dropped. */
-        default void heard() {}
+        default void onConsumed() {}
     }
 
     /** The other masters, by the names that the settings give them. Called on the loop's thread, must not block. */
-    public interface Witnesses {
+    public interface PeerMasters {
         /** Asks a master which of these members it hears; fails if that master can't be reached. */
-        CompletableFuture<Testimony> ask(String master, SortedSet<MemberName> unheard);
+        CompletableFuture<PeerLivenessReport> queryLiveness(String master, SortedSet<MemberName> unreachable);
 
         /** Hands the lead to another master. If that fails, this master goes on leading, and logs the failure. */
-        void handOver(String master);
+        void transferLeadership(String master);
     }
 
     /** The listener through which the loop informs the rest of the master. Called on the loop's thread; must not block. */
     public interface Observer {
         /** The state has changed: the log has advanced, or a restart reads it again. */
-        void applied(ClusterState before, ClusterState after);
+        void onApplied(ClusterState before, ClusterState after);
 
         /** This master leads from here on, or no longer; the state is the newest that it was told of. */
-        void leading(boolean leading, long term, ClusterState state);
+        void onLeadershipChanged(boolean isLeader, long term, ClusterState state);
 
         /** Called at each tick of the loop; the observer may read the arbiter. */
-        void tick(Arbiter arbiter, long nowNanos);
+        void onTick(Arbiter arbiter, long nowNanos);
 
         /** Questions of observers have held the loop for this long, in ns. No decision has waited longer for them. */
-        default void questioned(long nanos) {}
+        default void onReadsServed(long nanos) {}
 
         /** A heartbeat wasn't believed. */
-        void refused(Heartbeat heartbeat, Problem problem);
+        void onHeartbeatRejected(Heartbeat heartbeat, Problem problem);
 
         /** The node can't go on; the process must stop. */
-        void fault(String sentence, Throwable cause);
+        void onFatalError(String message, Throwable cause);
     }
 
     /**
@@ -110,41 +110,41 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * @param steadyGapMillis the least time between them while no such member waits: a lease is long, and fewer rounds spare every
      *     master's processor
      */
-    public record Pace(int tickMillis, int confirmGapMillis, int steadyGapMillis) {}
+    public record Intervals(int tickMillis, int confirmGapMillis, int steadyGapMillis) {}
 
     /** A command's outcome, with the index of its entry in the log; 0 where there is none. */
-    public record Judged(Outcome outcome, long index) {}
+    public record CommandResult(CommandOutcome outcome, long index) {}
 
     /** A command that came while a decision on its group was being committed. */
-    private record Held(Command command, CompletableFuture<Judged> done) {}
+    private record DeferredCommand(Command submitCommand, CompletableFuture<CommandResult> future) {}
 
     private final Arbiter arbiter;
-    private final Answering<ReplyPath> answering;
+    private final HeartbeatResponder<ReplyPath> responder;
     private final StateCodec codec;
     private final Ticker ticker;
-    private final LongSupplier wallMillis;
-    private final Pace pace;
+    private final LongSupplier wallClock;
+    private final Intervals intervals;
     private final Observer observer;
     private final Masters masters;
-    private final TreeSet<String> asking = new TreeSet<>();
-    private final BlockingQueue<Runnable> inbox = new ArrayBlockingQueue<>(INBOX_LIMIT);
-    private final Questions questions;
+    private final TreeSet<String> pendingQueries = new TreeSet<>();
+    private final BlockingQueue<Runnable> inbox = new ArrayBlockingQueue<>(INBOX_CAPACITY);
+    private final ReadQueue reads;
     private final Thread thread;
 
-    private final List<Held> held = new ArrayList<>();
+    private final List<DeferredCommand> deferred = new ArrayList<>();
 
     /** Groups that are to be looked at again before the next tick. */
-    private final TreeMap<String, Long> due = new TreeMap<>();
+    private final TreeMap<String, Long> nextEvaluations = new TreeMap<>();
 
     private @Nullable ReplicatedLog log;
-    private @Nullable Witnesses witnesses;
+    private @Nullable PeerMasters peerMasters;
     private long nextTickNanos;
 
     /** Entries were applied while groups wait for a turn. All groups are looked at once for all these entries, not once for each. */
-    private boolean turnMayBeFree;
+    private boolean slotMayBeFree;
 
     private volatile long appliedIndex;
-    private volatile ClusterState applied = ClusterState.empty();
+    private volatile ClusterState appliedState = ClusterState.empty();
     private volatile boolean closed;
     private final LongAdder droppedHeartbeats = new LongAdder();
     private final LongAdder logBytes = new LongAdder();
@@ -152,25 +152,25 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     /** Runs nothing before {@link #start}, and decides nothing before {@link #attach}. */
     public MasterLoop(
-            Limits limits,
+            Timeouts timeouts,
             Masters masters,
-            Pace pace,
+            Intervals intervals,
             StateCodec codec,
             Ticker ticker,
-            LongSupplier wallMillis,
+            LongSupplier wallClock,
             Observer observer) {
-        this.arbiter = new Arbiter(limits, masters, ticker.nanos());
-        this.answering = new Answering<>(
+        this.arbiter = new Arbiter(timeouts, masters, ticker.nanos());
+        this.responder = new HeartbeatResponder<>(
                 arbiter,
-                TimeUnit.MILLISECONDS.toNanos(pace.confirmGapMillis()),
-                TimeUnit.MILLISECONDS.toNanos(pace.steadyGapMillis()));
+                TimeUnit.MILLISECONDS.toNanos(intervals.confirmGapMillis()),
+                TimeUnit.MILLISECONDS.toNanos(intervals.steadyGapMillis()));
         this.masters = masters;
-        this.pace = pace;
+        this.intervals = intervals;
         this.codec = codec;
         this.ticker = ticker;
-        this.wallMillis = wallMillis;
+        this.wallClock = wallClock;
         this.observer = observer;
-        this.questions = new Questions(ticker, observer::questioned);
+        this.reads = new ReadQueue(ticker, observer::onReadsServed);
         this.nextTickNanos = ticker.nanos();
         this.thread = new Thread(this::run, "master-loop");
     }
@@ -181,10 +181,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /** Attaches the log that the loop proposes to. The log may already have called back. */
-    public void attach(ReplicatedLog replicatedLog, Witnesses otherMasters) {
-        put(() -> {
+    public void attach(ReplicatedLog replicatedLog, PeerMasters otherMasters) {
+        enqueue(() -> {
             log = replicatedLog;
-            witnesses = otherMasters;
+            peerMasters = otherMasters;
         });
     }
 
@@ -192,10 +192,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * Hands a heartbeat to the loop, which takes it at the next {@link #wake} or tick. Any thread. If the loop can't keep up, the heartbeat is dropped and counted: the next heartbeat
      * says it all again.
      */
-    public void heard(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
-        if (!inbox.offer(() -> hear(heartbeat, arrivedNanos, replyPath))) {
+    public void submitHeartbeat(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
+        if (!inbox.offer(() -> processHeartbeat(heartbeat, arrivedNanos, replyPath))) {
             droppedHeartbeats.increment();
-            replyPath.heard();
+            replyPath.onConsumed();
         }
     }
 
@@ -205,9 +205,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private boolean offer(Runnable event) {
-        boolean taken = inbox.offer(event);
+        boolean accepted = inbox.offer(event);
         wake();
-        return taken;
+        return accepted;
     }
 
     /**
@@ -217,21 +217,21 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * @param droppedHeartbeats how many were dropped because it couldn't keep up
      * @param logBytes the length of all entries that were applied
      */
-    public record Counts(long heartbeats, long droppedHeartbeats, long logBytes) {}
+    public record Counters(long heartbeats, long droppedHeartbeats, long logBytes) {}
 
     /** The counts as they are now. On the loop's thread. */
-    public Counts counts() {
-        return new Counts(heartbeats, droppedHeartbeats.sum(), logBytes.sum());
+    public Counters counters() {
+        return new Counters(heartbeats, droppedHeartbeats.sum(), logBytes.sum());
     }
 
     /**
      * Every authoritative server shows the names of this epoch. Any thread.
      *
-     * @param gone names that must not exist, and don't
+     * @param removedNames names that must not exist, and don't
      */
-    public void namesServed(String group, long epoch, SortedSet<String> gone) {
-        put(() -> {
-            arbiter.namesServed(group, epoch, gone, ticker.nanos());
+    public void onDnsVerified(String group, long epoch, SortedSet<String> removedNames) {
+        enqueue(() -> {
+            arbiter.onDnsVerified(group, epoch, removedNames, ticker.nanos());
             decide(group);
         });
     }
@@ -240,28 +240,28 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * Asks the arbiter a question that the masters need for their work. It is answered on the arbiter's thread, before anything is
      * decided.
      */
-    public <T> CompletableFuture<T> ask(Function<Arbiter, T> question) {
-        return ask(question, this::offer);
+    public <T> CompletableFuture<T> query(Function<Arbiter, T> read) {
+        return query(read, this::offer);
     }
 
     /** Asks the arbiter a question for a mere observer. Such questions hold back no decision. */
-    public <T> CompletableFuture<T> look(Function<Arbiter, T> question) {
-        return ask(question, waiting -> questions.enter(waiting, this::offer));
+    public <T> CompletableFuture<T> queryLowPriority(Function<Arbiter, T> read) {
+        return query(read, task -> reads.offer(task, this::offer));
     }
 
-    private <T> CompletableFuture<T> ask(Function<Arbiter, T> question, Predicate<Runnable> queue) {
-        CompletableFuture<T> answer = new CompletableFuture<>();
-        boolean taken = queue.test(() -> {
+    private <T> CompletableFuture<T> query(Function<Arbiter, T> read, Predicate<Runnable> queue) {
+        CompletableFuture<T> response = new CompletableFuture<>();
+        boolean accepted = queue.test(() -> {
             try {
-                answer.complete(question.apply(arbiter));
+                response.complete(read.apply(arbiter));
             } catch (RuntimeException e) {
-                answer.completeExceptionally(e);
+                response.completeExceptionally(e);
             }
         });
-        if (!taken) {
-            answer.completeExceptionally(overloaded());
+        if (!accepted) {
+            response.completeExceptionally(overloaded());
         }
-        return answer;
+        return response;
     }
 
     /**
@@ -269,23 +269,23 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      *
      * @return the outcome once it is committed, or the refusal; fails with {@link NotLeaderException} on a follower
      */
-    public CompletableFuture<Judged> command(Command command) {
-        return whenLeading((replicated, done) -> {
-            if (arbiter.deciding(command.group()) && held.size() < HELD_LIMIT) {
-                held.add(new Held(command, done));
+    public CompletableFuture<CommandResult> submitCommand(Command command) {
+        return runAsLeader((currentLog, future) -> {
+            if (arbiter.hasPendingDecision(command.group()) && deferred.size() < MAX_DEFERRED_COMMANDS) {
+                deferred.add(new DeferredCommand(command, future));
             } else {
-                judge(command, replicated, done);
+                executeCommand(command, currentLog, future);
             }
         });
     }
 
-    private void judge(Command command, ReplicatedLog replicated, CompletableFuture<Judged> done) {
-        Outcome outcome = arbiter.command(command, ticker.nanos(), wallMillis.getAsLong());
-        Entry entry = outcome.entry();
+    private void executeCommand(Command command, ReplicatedLog currentLog, CompletableFuture<CommandResult> future) {
+        CommandOutcome outcome = arbiter.submitCommand(command, ticker.nanos(), wallClock.getAsLong());
+        LogEntry entry = outcome.entry();
         if (entry == null) {
-            done.complete(new Judged(outcome, 0));
+            future.complete(new CommandResult(outcome, 0));
         } else {
-            proposeFor(done, replicated, entry, index -> new Judged(outcome, index));
+            proposeAndComplete(future, currentLog, entry, index -> new CommandResult(outcome, index));
         }
     }
 
@@ -293,17 +293,17 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * Judges the commands that waited for the group's decision, until another decision is under way. Refuses all held commands if this
      * master doesn't lead.
      */
-    private void judgeHeld(String group) {
-        for (Held next : List.copyOf(held)) {
-            ReplicatedLog replicated = log;
-            if (replicated == null || !arbiter.leading()) {
-                held.remove(next);
-                next.done()
+    private void executeDeferred(String group) {
+        for (DeferredCommand next : List.copyOf(deferred)) {
+            ReplicatedLog currentLog = log;
+            if (currentLog == null || !arbiter.isLeader()) {
+                deferred.remove(next);
+                next.future()
                         .completeExceptionally(new NotLeaderException(
-                                "this master doesn't lead any more", replicated == null ? null : replicated.leader()));
-            } else if (next.command().group().equals(group) && !arbiter.deciding(group)) {
-                held.remove(next);
-                judge(next.command(), replicated, next.done());
+                                "this master doesn't lead any more", currentLog == null ? null : currentLog.leader()));
+            } else if (next.submitCommand().group().equals(group) && !arbiter.hasPendingDecision(group)) {
+                deferred.remove(next);
+                executeCommand(next.submitCommand(), currentLog, next.future());
             }
         }
     }
@@ -314,36 +314,36 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * @param entry makes the entry from the wall clock, in ms
      * @return the entry's index; fails with {@link NotLeaderException} on a follower
      */
-    public CompletableFuture<Long> commit(LongFunction<Entry> entry) {
-        return whenLeading((replicated, done) ->
-                proposeFor(done, replicated, entry.apply(wallMillis.getAsLong()), index -> index));
+    public CompletableFuture<Long> commit(LongFunction<LogEntry> entry) {
+        return runAsLeader((currentLog, future) ->
+                proposeAndComplete(future, currentLog, entry.apply(wallClock.getAsLong()), index -> index));
     }
 
     /** Runs the work on the loop's thread. The future fails if this master doesn't lead, or is overloaded. */
-    private <T> CompletableFuture<T> whenLeading(BiConsumer<ReplicatedLog, CompletableFuture<T>> work) {
-        CompletableFuture<T> done = new CompletableFuture<>();
-        boolean taken = offer(() -> {
-            ReplicatedLog replicated = log;
-            if (!arbiter.leading() || replicated == null) {
-                done.completeExceptionally(new NotLeaderException(
-                        "this master doesn't lead", replicated == null ? null : replicated.leader()));
+    private <T> CompletableFuture<T> runAsLeader(BiConsumer<ReplicatedLog, CompletableFuture<T>> work) {
+        CompletableFuture<T> future = new CompletableFuture<>();
+        boolean accepted = offer(() -> {
+            ReplicatedLog currentLog = log;
+            if (!arbiter.isLeader() || currentLog == null) {
+                future.completeExceptionally(new NotLeaderException(
+                        "this master doesn't lead", currentLog == null ? null : currentLog.leader()));
                 return;
             }
-            work.accept(replicated, done);
+            work.accept(currentLog, future);
         });
-        if (!taken) {
-            done.completeExceptionally(overloaded());
+        if (!accepted) {
+            future.completeExceptionally(overloaded());
         }
-        return done;
+        return future;
     }
 
-    private <T> void proposeFor(
-            CompletableFuture<T> done, ReplicatedLog replicated, Entry entry, LongFunction<T> committed) {
-        propose(replicated, entry).whenComplete((index, failure) -> {
+    private <T> void proposeAndComplete(
+            CompletableFuture<T> future, ReplicatedLog currentLog, LogEntry entry, LongFunction<T> toResult) {
+        propose(currentLog, entry).whenComplete((index, failure) -> {
             if (failure == null) {
-                done.complete(committed.apply(index));
+                future.complete(toResult.apply(index));
             } else {
-                done.completeExceptionally(failure);
+                future.completeExceptionally(failure);
             }
         });
     }
@@ -354,7 +354,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     /** The state as this node has applied it. Any thread. */
     public ClusterState state() {
-        return applied;
+        return appliedState;
     }
 
     /** The index of the newest entry that this node has applied, itself or by a snapshot; 0 before the first. Any thread. */
@@ -362,7 +362,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         return appliedIndex;
     }
 
-    private void put(Runnable event) {
+    private void enqueue(Runnable event) {
         try {
             if (!offer(event)) {
                 inbox.put(event);
@@ -380,52 +380,52 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 int events = 0;
                 for (Runnable event = inbox.poll(); event != null; event = inbox.poll()) {
                     event.run();
-                    if (++events % EVENTS_IN_A_ROW == 0) {
-                        confirm();
+                    if (++events % MAX_EVENTS_PER_BATCH == 0) {
+                        confirmLeadership();
                     }
                 }
-                if (turnMayBeFree) {
-                    turnMayBeFree = false;
+                if (slotMayBeFree) {
+                    slotMayBeFree = false;
                     decideAll();
                 }
-                confirm();
+                confirmLeadership();
                 long now = ticker.nanos();
-                new TreeMap<>(due).forEach((group, nanos) -> {
+                new TreeMap<>(nextEvaluations).forEach((group, nanos) -> {
                     if (now >= nanos) {
                         decide(group);
                     }
                 });
                 if (now >= nextTickNanos) {
-                    nextTickNanos = now + TimeUnit.MILLISECONDS.toNanos(pace.tickMillis());
-                    answering.tick();
-                    sendAnswers();
+                    nextTickNanos = now + TimeUnit.MILLISECONDS.toNanos(intervals.tickMillis());
+                    responder.tick();
+                    sendResponses();
                     decideAll();
-                    lookWhoIsWell();
-                    listenToOthers(now);
-                    observer.tick(arbiter, now);
-                    arbiter.takeFaults()
+                    decideFleetChanges();
+                    queryPeers(now);
+                    observer.onTick(arbiter, now);
+                    arbiter.takeErrors()
                             .forEach((group, e) -> LOG.error(
                                     "group {} couldn't be judged by what its members say, and is looked at anew",
                                     group,
                                     e));
                 }
-                questions.answer(inbox::isEmpty);
+                reads.runSlice(inbox::isEmpty);
             } catch (InterruptedException e) {
                 if (!closed) {
-                    observer.fault("the decision loop was interrupted", e);
+                    observer.onFatalError("the decision loop was interrupted", e);
                 }
                 return;
             } catch (RuntimeException e) {
                 LOG.error("the decision loop failed", e);
-                observer.fault("the decision loop failed: " + e, e);
+                observer.onFatalError("the decision loop failed: " + e, e);
                 return;
             }
         }
     }
 
     private void awaitWork() throws InterruptedException {
-        long next = Math.min(nextTickNanos, questions.nextNanos(nextTickNanos));
-        for (long nanos : due.values()) {
+        long next = Math.min(nextTickNanos, reads.nextNanos(nextTickNanos));
+        for (long nanos : nextEvaluations.values()) {
             next = Math.min(next, nanos);
         }
         if (inbox.isEmpty()) {
@@ -436,24 +436,24 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    private void hear(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
-        replyPath.heard();
+    private void processHeartbeat(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
+        replyPath.onConsumed();
         heartbeats++;
-        Problem refusal = answering.heard(heartbeat, arrivedNanos, replyPath);
-        if (refusal != null) {
-            observer.refused(heartbeat, refusal);
-        } else if (arbiter.leading()) {
-            decide(heartbeat.sighting().group());
+        Problem rejection = responder.recordHeartbeat(heartbeat, arrivedNanos, replyPath);
+        if (rejection != null) {
+            observer.onHeartbeatRejected(heartbeat, rejection);
+        } else if (arbiter.isLeader()) {
+            decide(heartbeat.report().group());
         }
     }
 
     private void decide(String group) {
-        Entry entry = arbiter.decide(group, ticker.nanos(), wallMillis.getAsLong());
-        long again = arbiter.dueNanos(group);
-        if (entry == null && again < Long.MAX_VALUE) {
-            due.put(group, again);
+        LogEntry entry = arbiter.decide(group, ticker.nanos(), wallClock.getAsLong());
+        long nextNanos = arbiter.nextEvaluationNanos(group);
+        if (entry == null && nextNanos < Long.MAX_VALUE) {
+            nextEvaluations.put(group, nextNanos);
         } else {
-            due.remove(group);
+            nextEvaluations.remove(group);
         }
         if (entry != null) {
             submit(entry);
@@ -461,7 +461,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private void decideAll() {
-        for (Entry entry : arbiter.decide(ticker.nanos(), wallMillis.getAsLong())) {
+        for (LogEntry entry : arbiter.decide(ticker.nanos(), wallClock.getAsLong())) {
             submit(entry);
         }
     }
@@ -470,195 +470,196 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      * Proposes changes of the serving members, of a pause and of the endpoints' health. No writes wait for these, so once a tick is
      * soon enough.
      */
-    private void lookWhoIsWell() {
-        Entry serving = arbiter.serving(ticker.nanos(), wallMillis.getAsLong());
+    private void decideFleetChanges() {
+        LogEntry serving = arbiter.decideServing(ticker.nanos(), wallClock.getAsLong());
         if (serving != null) {
             submit(serving);
         }
-        Entry resumed = arbiter.endPause(wallMillis.getAsLong());
+        LogEntry resumed = arbiter.expirePause(wallClock.getAsLong());
         if (resumed != null) {
             submit(resumed);
         }
-        Entry judged = arbiter.judgeEndpoints(ticker.nanos(), wallMillis.getAsLong());
-        if (judged != null) {
-            submit(judged);
+        LogEntry endpointChange = arbiter.evaluateEndpoints(ticker.nanos(), wallClock.getAsLong());
+        if (endpointChange != null) {
+            submit(endpointChange);
         }
     }
 
     /** Asks the other masters about the members that this master doesn't hear. Hands the lead to a master that hears more. */
-    private void listenToOthers(long now) {
-        Witnesses others = witnesses;
-        SortedSet<MemberName> unheard = arbiter.listening().toAsk(now);
-        if (others == null || unheard.isEmpty()) {
+    private void queryPeers(long now) {
+        PeerMasters peers = peerMasters;
+        SortedSet<MemberName> unreachable = arbiter.liveness().membersToQuery(now);
+        if (peers == null || unreachable.isEmpty()) {
             return;
         }
         for (String master : masters.others()) {
-            if (!asking.add(master)) {
+            if (!pendingQueries.add(master)) {
                 continue; // it hasn't answered yet
             }
-            others.ask(master, unheard)
-                    .whenComplete((testimony, failure) -> put(() -> {
-                        asking.remove(master);
+            peers.queryLiveness(master, unreachable)
+                    .whenComplete((livenessReport, failure) -> enqueue(() -> {
+                        pendingQueries.remove(master);
                         if (failure == null) {
-                            arbiter.listening().testified(master, testimony, now, ticker.nanos());
+                            arbiter.liveness().recordPeerReport(master, livenessReport, now, ticker.nanos());
                         }
                     }));
         }
-        String better = arbiter.listening().betterLeader(now);
-        if (better != null) {
-            LOG.warn("master {} hears members that this one doesn't, and is to lead", better);
-            others.handOver(better);
+        String betterLeader = arbiter.liveness().betterLeader(now);
+        if (betterLeader != null) {
+            LOG.warn("master {} hears members that this one doesn't, and is to lead", betterLeader);
+            peers.transferLeadership(betterLeader);
         }
     }
 
-    private void submit(Entry entry) {
-        ReplicatedLog replicated = log;
-        if (replicated == null) {
-            arbiter.proposalEnded(entry.group());
+    private void submit(LogEntry entry) {
+        ReplicatedLog currentLog = log;
+        if (currentLog == null) {
+            arbiter.onProposalEnded(entry.group());
             return;
         }
-        propose(replicated, entry).whenComplete((index, failure) -> {
+        propose(currentLog, entry).whenComplete((index, failure) -> {
             if (failure != null) {
                 LOG.warn("proposal {} failed: {}", entry.getClass().getSimpleName(), failure.toString());
             }
         });
     }
 
-    private CompletableFuture<Long> propose(ReplicatedLog replicated, Entry entry) {
-        Answering<ReplyPath>.Proposal proposal = answering.proposed(entry.group());
-        CompletableFuture<Long> committed = replicated.propose(codec.entry(entry), arbiter.term());
+    private CompletableFuture<Long> propose(ReplicatedLog currentLog, LogEntry entry) {
+        HeartbeatResponder<ReplyPath>.Proposal proposal = responder.onProposed(entry.group());
+        CompletableFuture<Long> committed = currentLog.propose(codec.entry(entry), arbiter.term());
         committed.whenComplete((index, failure) -> {
             if (failure != null) {
-                put(() -> {
-                    answering.failed(proposal);
-                    sendAnswers();
-                    judgeHeld(entry.group());
+                enqueue(() -> {
+                    responder.onProposalFailed(proposal);
+                    sendResponses();
+                    executeDeferred(entry.group());
                 });
             }
         });
         return committed;
     }
 
-    private void confirm() {
-        ReplicatedLog replicated = log;
-        Answering<ReplyPath>.Round round = replicated == null ? null : answering.confirm(ticker.nanos());
-        if (replicated == null || round == null) {
+    private void confirmLeadership() {
+        ReplicatedLog currentLog = log;
+        HeartbeatResponder<ReplyPath>.ConfirmationRound round =
+                currentLog == null ? null : responder.maybeStartRound(ticker.nanos());
+        if (currentLog == null || round == null) {
             return;
         }
-        replicated
+        currentLog
                 .confirmLeadership(round.term())
-                .whenComplete((nothing, failure) -> put(() -> {
-                    answering.ended(round, failure == null);
-                    sendAnswers();
+                .whenComplete((unused, failure) -> enqueue(() -> {
+                    responder.onRoundEnded(round, failure == null);
+                    sendResponses();
                 }));
     }
 
-    private void sendAnswers() {
-        answering.takeAnswers().forEach(reply -> reply.path().send(reply.answer()));
+    private void sendResponses() {
+        responder.takeResponses().forEach(reply -> reply.path().send(reply.respond()));
     }
 
     @Override
     public void apply(long index, long term, byte[] bytes) {
-        Entry entry;
+        LogEntry entry;
         try {
             entry = codec.entry(bytes);
         } catch (IOException e) {
             throw new UncheckedIOException("log entry " + index + " can't be read: " + e.getMessage(), e);
         }
-        ClusterState before = applied;
+        ClusterState before = appliedState;
         ClusterState after = entry.applyTo(before, index);
-        String broken = Invariants.broken(before, after, entry);
-        if (broken != null) {
-            throw new IllegalStateException("log entry " + index + " breaks an invariant: " + broken);
+        String violation = Invariants.findViolation(before, after, entry);
+        if (violation != null) {
+            throw new IllegalStateException("log entry " + index + " breaks an invariant: " + violation);
         }
-        applied = after;
+        appliedState = after;
         appliedIndex = index;
         logBytes.add(bytes.length);
-        put(() -> entryApplied(entry, before, after));
+        enqueue(() -> onEntryApplied(entry, before, after));
     }
 
-    private void entryApplied(Entry entry, ClusterState before, ClusterState after) {
-        arbiter.applied(after, ticker.nanos());
-        observer.applied(before, after);
-        if (!arbiter.leading()) {
+    private void onEntryApplied(LogEntry entry, ClusterState before, ClusterState after) {
+        arbiter.onApplied(after, ticker.nanos());
+        observer.onApplied(before, after);
+        if (!arbiter.isLeader()) {
             return;
         }
         String group = entry.group();
-        answering.committed(group);
-        sendAnswers();
-        judgeHeld(group);
+        responder.onCommitted(group);
+        sendResponses();
+        executeDeferred(group);
         decide(group);
         Group changed = after.group(group);
-        turnMayBeFree |= arbiter.waitingForATurn() > 0 && (changed == null || changed.phase() instanceof Phase.Steady);
+        slotMayBeFree |= arbiter.queuedSwitches() > 0 && (changed == null || changed.phase() instanceof Phase.Steady);
     }
 
     @Override
     public Supplier<byte[]> saveSnapshot() {
-        ClusterState state = applied;
+        ClusterState state = appliedState;
         return () -> codec.state(state);
     }
 
     @Override
-    public void loadSnapshot(long upTo, byte[] snapshot) {
+    public void loadSnapshot(long lastIndex, byte[] snapshot) {
         ClusterState state;
         try {
             state = codec.state(snapshot);
         } catch (IOException e) {
             throw new UncheckedIOException("the snapshot can't be read: " + e.getMessage(), e);
         }
-        ClusterState before = applied;
-        applied = state;
-        appliedIndex = upTo;
-        put(() -> {
-            arbiter.applied(state, ticker.nanos());
-            observer.applied(before, state);
+        ClusterState before = appliedState;
+        appliedState = state;
+        appliedIndex = lastIndex;
+        enqueue(() -> {
+            arbiter.onApplied(state, ticker.nanos());
+            observer.onApplied(before, state);
         });
     }
 
     @Override
-    public void leaderStarted(long term) {
-        put(() -> {
-            answering.leaderStarted(term, ticker.nanos());
+    public void onLeaderStart(long term) {
+        enqueue(() -> {
+            responder.onLeaderStarted(term, ticker.nanos());
             LOG.info("leading in term {}", term);
-            observer.leading(true, term, applied);
+            observer.onLeadershipChanged(true, term, appliedState);
         });
     }
 
     @Override
-    public void leaderStopped(long term) {
-        put(() -> {
-            answering.leaderStopped();
-            judgeHeld("");
+    public void onLeaderStop(long term) {
+        enqueue(() -> {
+            responder.onLeaderStopped();
+            executeDeferred("");
             LOG.info("no longer leading (term {})", term);
-            observer.leading(false, term, applied);
+            observer.onLeadershipChanged(false, term, appliedState);
         });
     }
 
     @Override
-    public void fault(String sentence, Throwable cause) {
-        observer.fault(sentence, cause);
+    public void onFatalError(String message, Throwable cause) {
+        observer.onFatalError(message, cause);
     }
 
     /** The events that {@code after} has and {@code before} lacks, oldest first. */
     public static List<AuditEvent> newEvents(ClusterState before, ClusterState after) {
-        long last = before.recent().isEmpty()
+        long lastIndex = before.recentEvents().isEmpty()
                 ? 0
-                : before.recent().get(before.recent().size() - 1).index();
-        int first = after.recent().size();
-        while (first > 0 && after.recent().get(first - 1).index() > last) {
+                : before.recentEvents().get(before.recentEvents().size() - 1).index();
+        int first = after.recentEvents().size();
+        while (first > 0 && after.recentEvents().get(first - 1).index() > lastIndex) {
             first--;
         }
-        return after.recent().subList(first, after.recent().size());
+        return after.recentEvents().subList(first, after.recentEvents().size());
     }
 
     /** The group, where this node knows it. Any thread. */
     public @Nullable Group group(String name) {
-        return applied.group(name);
+        return appliedState.group(name);
     }
 
     /** The heartbeats last heard from the group's members, for tests that wait for them. */
-    public CompletableFuture<TreeMap<String, Heard>> heardOf(String group) {
-        return ask(a -> new TreeMap<>(a.heardOf(group)));
+    public CompletableFuture<TreeMap<String, ReceivedReport>> reportsOf(String group) {
+        return query(a -> new TreeMap<>(a.reportsOf(group)));
     }
 
     /** Ends the thread. */

@@ -4,9 +4,9 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +18,7 @@ final class DiskMonitor implements AutoCloseable {
     static final int TIMEOUT_SECONDS = 15;
 
     private final Ticker ticker;
-    private final ScheduledExecutorService thread =
+    private final ScheduledExecutorService executor =
             Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("raft-disk", true));
 
     /** When the running probe began; null between probes. */
@@ -30,7 +30,7 @@ final class DiskMonitor implements AutoCloseable {
 
     /** Runs the probe with this pause before each run, until {@link #close}. */
     void start(Runnable probe, int intervalMillis) {
-        var unused = thread.scheduleWithFixedDelay(
+        var unused = executor.scheduleWithFixedDelay(
                 () -> {
                     startedNanos = ticker.nanos();
                     probe.run();
@@ -57,6 +57,6 @@ final class DiskMonitor implements AutoCloseable {
 
     @Override
     public void close() {
-        thread.shutdownNow();
+        executor.shutdownNow();
     }
 }

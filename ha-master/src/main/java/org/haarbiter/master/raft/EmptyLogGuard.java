@@ -4,9 +4,9 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * election to that majority. Otherwise it votes only for the longest log, which is an empty one if the cluster is new. Thread-safe.
  */
 final class EmptyLogGuard {
-    private final List<Endpoint> peers;
-    private final Map<Endpoint, Long> lastIndexes = new HashMap<>();
+    private final List<HostPort> peers;
+    private final Map<HostPort, Long> lastIndexes = new HashMap<>();
     private boolean active;
 
     /**
@@ -26,16 +26,16 @@ final class EmptyLogGuard {
      *
      * @param peers the other initial members; if there are none, votes are not restricted
      */
-    EmptyLogGuard(List<Endpoint> peers) {
+    EmptyLogGuard(List<HostPort> peers) {
         this.peers = List.copyOf(peers);
         this.active = !peers.isEmpty();
     }
 
-    List<Endpoint> peers() {
+    List<HostPort> peers() {
         return peers;
     }
 
-    synchronized boolean active() {
+    synchronized boolean isActive() {
         return active;
     }
 
@@ -45,7 +45,7 @@ final class EmptyLogGuard {
     }
 
     /** Records the last log index of one of the peers; 0 for an empty log. */
-    synchronized void reported(Endpoint peer, long lastIndex) {
+    synchronized void recordLastIndex(HostPort peer, long lastIndex) {
         lastIndexes.put(peer, lastIndex);
     }
 
@@ -65,7 +65,7 @@ final class EmptyLogGuard {
     synchronized @Nullable Problem problem() {
         List<String> missing = peers.stream()
                 .filter(peer -> !lastIndexes.containsKey(peer))
-                .map(Endpoint::toString)
+                .map(HostPort::toString)
                 .toList();
         return !active || missing.isEmpty()
                 ? null

@@ -1,8 +1,8 @@
 package org.haarbiter.master.raft;
 
 import java.io.IOException;
-import org.haarbiter.wire.GenerationAnswer;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.GenerationAnswer;
 
 /**
  * Keeps masters of different generations apart. Every restore or recovery starts a new generation with a higher number; an arbiter cluster
@@ -16,18 +16,18 @@ final class GenerationGuard {
     /** Receives the changes. Called on the network thread. */
     interface Listener {
         /** Stores the generation durably, before the first entry of it is accepted. */
-        void joined(long generation) throws IOException;
+        void onJoined(long generation) throws IOException;
 
         /** The peer has a later generation. May be called repeatedly. */
-        void superseded(Endpoint peer, long generation);
+        void onSuperseded(HostPort peer, long generation);
     }
 
     private final Listener listener;
     private volatile long generation;
     private volatile boolean logEmpty;
-    private volatile boolean open;
+    private volatile boolean logOpen;
 
-    /** Creates a guard in generation 0 that reports nothing until {@link #opened}. */
+    /** Creates a guard in generation 0 that reports nothing until {@link #onLogOpened}. */
     GenerationGuard(Listener listener) {
         this.listener = listener;
     }
@@ -36,30 +36,30 @@ final class GenerationGuard {
     static GenerationGuard withoutLog() {
         return new GenerationGuard(new Listener() {
             @Override
-            public void joined(long generation) throws IOException {
+            public void onJoined(long generation) throws IOException {
                 throw new IOException("this transport has no log");
             }
 
             @Override
-            public void superseded(Endpoint peer, long generation) {
+            public void onSuperseded(HostPort peer, long generation) {
                 throw new IllegalStateException("this transport has no log");
             }
         });
     }
 
     /** Sets the generation of the data directory. To be called before any connection exists. */
-    void stored(long stored) {
-        generation = stored;
+    void setGeneration(long storedGeneration) {
+        generation = storedGeneration;
     }
 
     /** Records that the log is open, and whether it is empty. */
-    void opened(boolean empty) {
+    void onLogOpened(boolean empty) {
         logEmpty = empty;
-        open = true;
+        logOpen = true;
     }
 
     /** Records that the log has an entry. */
-    void logWritten() {
+    void onLogWritten() {
         logEmpty = false;
     }
 
@@ -67,7 +67,7 @@ final class GenerationGuard {
         return generation;
     }
 
-    GenerationAnswer answer() {
+    GenerationAnswer response() {
         return GenerationAnswer.newBuilder()
                 .setGeneration(generation)
                 .setLogEmpty(logEmpty)
@@ -79,17 +79,17 @@ final class GenerationGuard {
      *
      * @throws IOException if this master must join that generation and cannot store it
      */
-    boolean admits(PeerMessage request, long theirs) throws IOException {
+    boolean admits(PeerMessage request, long peerGeneration) throws IOException {
         if (request == PeerMessage.PING || request == PeerMessage.LAST_INDEX) {
             return true;
         }
-        if (!logEmpty || theirs < generation) {
-            return theirs == generation;
+        if (!logEmpty || peerGeneration < generation) {
+            return peerGeneration == generation;
         }
         if (request == PeerMessage.APPEND || request == PeerMessage.INSTALL_SNAPSHOT) {
-            if (theirs != generation) {
-                listener.joined(theirs);
-                generation = theirs;
+            if (peerGeneration != generation) {
+                listener.onJoined(peerGeneration);
+                generation = peerGeneration;
             }
             logEmpty = false;
         }
@@ -97,9 +97,9 @@ final class GenerationGuard {
     }
 
     /** Evaluates the response of a master that this one has connected to. Incoming connections can never supersede a master. */
-    void reported(Endpoint peer, GenerationAnswer answer) {
-        if (open && !logEmpty && answer.getGeneration() > generation) {
-            listener.superseded(peer, answer.getGeneration());
+    void onPeerResponse(HostPort peer, GenerationAnswer response) {
+        if (logOpen && !logEmpty && response.getGeneration() > generation) {
+            listener.onSuperseded(peer, response.getGeneration());
         }
     }
 }

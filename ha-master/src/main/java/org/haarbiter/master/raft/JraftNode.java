@@ -37,23 +37,23 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.wire.EndpointsAnswer;
-import org.haarbiter.wire.EndpointsRequest;
-import org.haarbiter.wire.GenerationAnswer;
-import org.haarbiter.wire.GenerationRequest;
-import org.haarbiter.wire.HearingAnswer;
-import org.haarbiter.wire.HearingRequest;
-import org.haarbiter.wire.LastIndexAnswer;
-import org.haarbiter.wire.LastIndexRequest;
-import org.haarbiter.wire.LinkReader;
-import org.haarbiter.wire.LinkWriter;
-import org.haarbiter.wire.ProblemsAnswer;
-import org.haarbiter.wire.ProblemsRequest;
-import org.haarbiter.wire.WireException;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.protocol.EndpointsAnswer;
+import org.haarbiter.common.protocol.EndpointsRequest;
+import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.GenerationRequest;
+import org.haarbiter.common.protocol.HearingAnswer;
+import org.haarbiter.common.protocol.HearingRequest;
+import org.haarbiter.common.protocol.LastIndexAnswer;
+import org.haarbiter.common.protocol.LastIndexRequest;
+import org.haarbiter.common.protocol.MessageDecoder;
+import org.haarbiter.common.protocol.MessageEncoder;
+import org.haarbiter.common.protocol.ProblemsAnswer;
+import org.haarbiter.common.protocol.ProblemsRequest;
+import org.haarbiter.common.protocol.WireException;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -67,44 +67,44 @@ public final class JraftNode implements ReplicatedLog {
     private static final Logger LOG = LoggerFactory.getLogger(JraftNode.class);
 
     /** The largest entry. A frame holds several, and a decision has a few kilobytes. */
-    public static final int MOST_ENTRY_BYTES = 1 << 20;
+    public static final int MAX_ENTRY_BYTES = 1 << 20;
 
     private static final int THREADS = 3;
-    private static final int QUEUED_TASKS = 1024;
-    private static final int CLOSE_MILLIS = 5000;
+    private static final int MAX_QUEUED_TASKS = 1024;
+    private static final int CLOSE_TIMEOUT_MILLIS = 5000;
     private static final int DISK_CHECK_MILLIS = 5000;
-    private static final int ADAPT_MILLIS = 1000;
+    private static final int ADAPT_INTERVAL_MILLIS = 1000;
     private static final int EMPTY_LOG_POLL_MILLIS = 50;
 
     /** The number of heartbeats that a leader sends in one election timeout. */
-    private static final int HEARTBEATS = 6;
+    private static final int HEARTBEATS_PER_TIMEOUT = 6;
 
     /**
      * The divisor of the first election timeout. A node that has never heard of a leader needn't wait out a leader's silence, so it
      * stands for election sooner. The other nodes refuse it if they do have a leader.
      */
-    private static final int FIRST_ELECTION_FRACTION = 3;
+    private static final int FIRST_ELECTION_DIVISOR = 3;
 
     private final RaftSettings settings;
     private final LogListener listener;
     private final PeerTransport transport;
-    private final EmptyLogGuard guard;
+    private final EmptyLogGuard emptyLogGuard;
     private final GenerationGuard generations = new GenerationGuard(new GenerationEvents());
-    private final ExecutorService requests;
-    private final FixedThreadsExecutorGroup appends;
-    private final ExecutorService files;
+    private final ExecutorService requestExecutor;
+    private final FixedThreadsExecutorGroup appendExecutor;
+    private final ExecutorService snapshotExecutor;
     private final ScheduledExecutorService timers;
-    private final DiskMonitor disk = new DiskMonitor(Ticker.SYSTEM);
-    private final AtomicBoolean faulted = new AtomicBoolean();
+    private final DiskMonitor diskMonitor = new DiskMonitor(Ticker.SYSTEM);
+    private final AtomicBoolean fatalErrorReported = new AtomicBoolean();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final AtomicBoolean savingSnapshot = new AtomicBoolean();
     private final AtomicBoolean leaderKnown = new AtomicBoolean();
     private final AtomicReference<@Nullable Transfer> transfer = new AtomicReference<>();
 
-    private volatile @Nullable DataDirectory directory;
+    private volatile @Nullable RaftDataDirectory directory;
     private volatile @Nullable NodeImpl node;
     private volatile boolean logOpen;
-    private volatile @Nullable Endpoint leader;
+    private volatile @Nullable HostPort leader;
     private volatile long leadingTerm = -1;
 
     /**
@@ -113,12 +113,12 @@ public final class JraftNode implements ReplicatedLog {
      * @throws RaftStartException naming both versions and the remedy
      */
     public static void checkFormatVersion(Path dataDirectory) throws RaftStartException {
-        DataDirectory.checkFormatVersion(dataDirectory.toAbsolutePath());
+        RaftDataDirectory.checkFormatVersion(dataDirectory.toAbsolutePath());
     }
 
     /** Whether a node has been started with this data directory before. Writes nothing. For any thread. */
     public static boolean isInitialized(Path dataDirectory) {
-        return DataDirectory.isInitialized(dataDirectory);
+        return RaftDataDirectory.isInitialized(dataDirectory);
     }
 
     /** Touches nothing yet. */
@@ -126,13 +126,13 @@ public final class JraftNode implements ReplicatedLog {
         this.settings = settings;
         this.listener = listener;
         this.transport = new PeerTransport(settings, generations);
-        this.guard = new EmptyLogGuard(settings.initialMembers().stream()
+        this.emptyLogGuard = new EmptyLogGuard(settings.initialMembers().stream()
                 .filter(member -> !member.equals(settings.self()))
                 .toList());
-        this.requests = Executors.newFixedThreadPool(THREADS, new DefaultThreadFactory("raft-request", true));
-        this.appends = DefaultFixedThreadsExecutorGroupFactory.INSTANCE.newExecutorGroup(
+        this.requestExecutor = Executors.newFixedThreadPool(THREADS, new DefaultThreadFactory("raft-request", true));
+        this.appendExecutor = DefaultFixedThreadsExecutorGroupFactory.INSTANCE.newExecutorGroup(
                 2, "raft-append", Utils.MAX_APPEND_ENTRIES_TASKS_PER_THREAD, true);
-        this.files = Executors.newSingleThreadExecutor(new DefaultThreadFactory("raft-snapshot", true));
+        this.snapshotExecutor = Executors.newSingleThreadExecutor(new DefaultThreadFactory("raft-snapshot", true));
         this.timers = Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("raft-timer", true));
     }
 
@@ -143,59 +143,60 @@ public final class JraftNode implements ReplicatedLog {
      */
     public void start() throws RaftStartException {
         try {
-            DataDirectory opened = DataDirectory.open(settings);
-            directory = opened;
-            generations.stored(opened.generation());
-            opened.loadNativeLibrary();
+            RaftDataDirectory dataDir = RaftDataDirectory.open(settings);
+            directory = dataDir;
+            generations.setGeneration(dataDir.generation());
+            dataDir.loadNativeLibrary();
             LogStorageTuning.apply();
-            WalRecovery.run(opened.log());
+            WalRecovery.run(dataDir.log());
             // Before anybody is let in: a peer that calls at once would find nobody for its request.
-            RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requests, null);
-            transport.server().filterVotes(guard::allowsVote);
+            RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requestExecutor, null);
+            transport.server().filterVotes(emptyLogGuard::allowsVote);
             transport
                     .server()
-                    .registerProcessor(
-                            new QuestionProcessor<>(LastIndexRequest.class, request -> lastIndex(), requests));
+                    .registerProcessor(new PeerRequestProcessor<>(
+                            LastIndexRequest.class, request -> lastIndex(), requestExecutor));
             transport.server().bind();
-            startNode(opened);
+            startNode(dataDir);
         } catch (RaftStartException | RuntimeException e) {
             close();
             throw e;
         }
         logOpen = true;
-        transport.keep(settings.initialMembers());
+        transport.setPeers(settings.initialMembers());
         pollWhileLogIsEmpty();
-        timers.scheduleWithFixedDelay(this::adaptTimeout, ADAPT_MILLIS, ADAPT_MILLIS, TimeUnit.MILLISECONDS);
-        disk.start(this::checkDisk, DISK_CHECK_MILLIS);
+        timers.scheduleWithFixedDelay(
+                this::adaptTimeout, ADAPT_INTERVAL_MILLIS, ADAPT_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        diskMonitor.start(this::checkDisk, DISK_CHECK_MILLIS);
     }
 
     private CompletableFuture<LastIndexAnswer> lastIndex() {
-        NodeImpl running = node;
-        return running == null || !logOpen || closed.get()
+        NodeImpl raftNode = node;
+        return raftNode == null || !logOpen || closed.get()
                 ? CompletableFuture.failedFuture(new IllegalStateException("the log is not open"))
                 : CompletableFuture.completedFuture(LastIndexAnswer.newBuilder()
-                        .setLastIndex(running.getLastLogIndex())
+                        .setLastIndex(raftNode.getLastLogIndex())
                         .build());
     }
 
     /** Passes the other masters' last log indexes to the guard, and repeats until this node has an entry. */
     private void pollWhileLogIsEmpty() {
-        NodeImpl running = node;
-        if (running == null || closed.get() || !guard.active()) {
+        NodeImpl raftNode = node;
+        if (raftNode == null || closed.get() || !emptyLogGuard.isActive()) {
             return;
         }
-        if (running.getLastLogIndex() > 0) {
-            guard.release();
-            generations.logWritten();
+        if (raftNode.getLastLogIndex() > 0) {
+            emptyLogGuard.release();
+            generations.onLogWritten();
             return;
         }
         Duration timeout = Duration.ofMillis(2L * settings.electionTimeoutMillis());
-        for (Endpoint peer : guard.peers()) {
-            if (reaches(peer)) {
-                var unused = ask(peer, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, timeout)
-                        .whenComplete((answer, failure) -> {
+        for (HostPort peer : emptyLogGuard.peers()) {
+            if (isConnected(peer)) {
+                var unused = call(peer, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, timeout)
+                        .whenComplete((response, failure) -> {
                             if (failure == null) {
-                                guard.reported(peer, answer.getLastIndex());
+                                emptyLogGuard.recordLastIndex(peer, response.getLastIndex());
                             } else {
                                 LOG.debug("master {} did not report its last log index: {}", peer, failure.toString());
                             }
@@ -207,7 +208,7 @@ public final class JraftNode implements ReplicatedLog {
 
     /** The problem of an empty log that keeps this node from voting; null if there is none. Any thread; does not block. */
     public @Nullable Problem emptyLogProblem() {
-        return leader == null ? guard.problem() : null;
+        return leader == null ? emptyLogGuard.problem() : null;
     }
 
     /**
@@ -215,64 +216,64 @@ public final class JraftNode implements ReplicatedLog {
      * would otherwise first be met in the middle of a switch, perhaps on every master at once.
      */
     private void checkDisk() {
-        DataDirectory held = directory;
-        String complaint = held == null || closed.get() ? null : held.complaint();
+        RaftDataDirectory dataDir = directory;
+        String diskError = dataDir == null || closed.get() ? null : dataDir.checkDisk();
         // Asked twice, since the directory is given up while the node closes.
-        if (complaint != null && !closed.get()) {
-            fault(complaint, new IOException(complaint));
+        if (diskError != null && !closed.get()) {
+            reportFatalError(diskError, new IOException(diskError));
         }
     }
 
-    private void startNode(DataDirectory opened) throws RaftStartException {
+    private void startNode(RaftDataDirectory dataDir) throws RaftStartException {
         PeerId self = PeerTransport.peerId(settings.self());
         NodeManager.getInstance().addAddress(self.getEndpoint());
-        NodeImpl made = new NodeImpl(settings.groupId(), self);
-        node = made;
-        if (!made.init(options(opened))) {
-            String complaint = opened.complaint();
+        NodeImpl raftNode = new NodeImpl(settings.groupId(), self);
+        node = raftNode;
+        if (!raftNode.init(options(dataDir))) {
+            String diskError = dataDir.checkDisk();
             throw new RaftStartException(
-                    complaint != null
-                            ? complaint
-                            : "raft log: the log in " + opened
+                    diskError != null
+                            ? diskError
+                            : "raft log: the log in " + dataDir
                                     + " can't be opened: it is damaged, or a snapshot can't be read; the lines above say what."
                                     + " Remove this member from the cluster, and add it again with an empty directory",
                     null);
         }
-        generations.opened(made.getLastLogIndex() == 0);
-        made.resetElectionTimeoutMs(settings.electionTimeoutMillis() / FIRST_ELECTION_FRACTION);
+        generations.onLogOpened(raftNode.getLastLogIndex() == 0);
+        raftNode.resetElectionTimeoutMs(settings.electionTimeoutMillis() / FIRST_ELECTION_DIVISOR);
     }
 
     /** Adapts the election timeout to the load. On a crowded machine the leader's messages are late, so its silence must last longer. */
     private void adaptTimeout() {
-        NodeImpl running = node;
-        if (running == null || closed.get() || !leaderKnown.get()) {
+        NodeImpl raftNode = node;
+        if (raftNode == null || closed.get() || !leaderKnown.get()) {
             return;
         }
-        int usual = settings.electionTimeoutMillis();
-        int wanted = transport.server().gaps().timeoutMillis(usual, System.nanoTime());
-        if (wanted != running.getOptions().getElectionTimeoutMs()) {
-            LOG.info("a silence of the leader must last {} ms before this master stands for election", wanted);
+        int baseMillis = settings.electionTimeoutMillis();
+        int timeoutMillis = transport.server().leaderContact().timeoutMillis(baseMillis, System.nanoTime());
+        if (timeoutMillis != raftNode.getOptions().getElectionTimeoutMs()) {
+            LOG.info("a silence of the leader must last {} ms before this master stands for election", timeoutMillis);
             // As often as before, should it lead: the others may be less patient.
-            running.getRaftOptions().setElectionHeartbeatFactor(HEARTBEATS * wanted / usual);
-            running.resetElectionTimeoutMs(wanted);
+            raftNode.getRaftOptions().setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT * timeoutMillis / baseMillis);
+            raftNode.resetElectionTimeoutMs(timeoutMillis);
         }
     }
 
     /** Restores the election timeout of the settings, once a leader is known. */
-    private void electAsUsual() {
+    private void restoreElectionTimeout() {
         if (!closed.get() && leaderKnown.compareAndSet(false, true)) {
             // Not on the thread that applies the log: the node may hold its lock while it waits for that one.
             timers.execute(() -> {
-                NodeImpl running = node;
-                if (running != null && !closed.get()) {
-                    running.resetElectionTimeoutMs(settings.electionTimeoutMillis());
+                NodeImpl raftNode = node;
+                if (raftNode != null && !closed.get()) {
+                    raftNode.resetElectionTimeoutMs(settings.electionTimeoutMillis());
                 }
             });
         }
     }
 
-    private RaftNodeOptions options(DataDirectory opened) {
-        int election = settings.electionTimeoutMillis();
+    private RaftNodeOptions options(RaftDataDirectory dataDir) {
+        int electionMillis = settings.electionTimeoutMillis();
         RaftOptions raft = new RaftOptions();
         raft.setSync(true);
         raft.setSyncMeta(true); // a vote that a power cut forgets makes two leaders in one term
@@ -280,46 +281,47 @@ public final class JraftNode implements ReplicatedLog {
         raft.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe);
         // A sixth of the timeout: with the usual tenth, three masters at rest mostly tell each other that they are
         // there.
-        raft.setElectionHeartbeatFactor(HEARTBEATS);
+        raft.setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT);
         raft.setMaxElectionDelayMs(settings.maxElectionDelayMillis());
-        raft.setDisruptorBufferSize(QUEUED_TASKS);
+        raft.setDisruptorBufferSize(MAX_QUEUED_TASKS);
         raft.setOpenStatistics(false);
 
         RaftNodeOptions options = new RaftNodeOptions(transport);
         options.setRaftOptions(raft);
         options.setInitialConf(new Configuration(
                 settings.initialMembers().stream().map(PeerTransport::peerId).toList()));
-        options.setFsm(new LogStateMachine(listener, new NodeEvents(), files, settings.snapshotEveryEntries()));
-        options.setLogUri(opened.log().toString());
-        options.setRaftMetaUri(opened.votes().toString());
-        options.setSnapshotUri(opened.snapshots().toString());
-        options.setElectionTimeoutMs(election);
+        options.setFsm(
+                new LogStateMachine(listener, new NodeEvents(), snapshotExecutor, settings.snapshotEveryEntries()));
+        options.setLogUri(dataDir.log().toString());
+        options.setRaftMetaUri(dataDir.votes().toString());
+        options.setSnapshotUri(dataDir.snapshots().toString());
+        options.setElectionTimeoutMs(electionMillis);
         options.setSnapshotIntervalSecs(settings.snapshotIntervalSeconds());
         options.setRpcConnectTimeoutMs(settings.connectTimeoutMillis());
-        options.setRpcDefaultTimeout(2 * election); // a lost batch of entries is sent again after this
+        options.setRpcDefaultTimeout(2 * electionMillis); // a lost batch of entries is sent again after this
         options.setRpcInstallSnapshotTimeout(60_000);
         options.setDisableCli(true);
         options.setRpcProcessorThreadPoolSize(2 * THREADS);
         options.setRaftRpcThreadPoolSize(THREADS);
         options.setTimerPoolSize(2);
-        options.setAppendEntriesExecutors(appends);
+        options.setAppendEntriesExecutors(appendExecutor);
         return options;
     }
 
     @Override
     public CompletableFuture<Long> propose(byte[] entry, long expectedTerm) {
-        if (entry.length > MOST_ENTRY_BYTES) {
+        if (entry.length > MAX_ENTRY_BYTES) {
             return CompletableFuture.failedFuture(new IllegalArgumentException(
-                    "entry: " + entry.length + " bytes (at most " + MOST_ENTRY_BYTES + ")"));
+                    "entry: " + entry.length + " bytes (at most " + MAX_ENTRY_BYTES + ")"));
         }
-        NodeImpl running = node;
-        if (running == null || closed.get() || leadingTerm != expectedTerm) {
-            return CompletableFuture.failedFuture(notLeading(expectedTerm));
+        NodeImpl raftNode = node;
+        if (raftNode == null || closed.get() || leadingTerm != expectedTerm) {
+            return CompletableFuture.failedFuture(notLeaderError(expectedTerm));
         }
         Proposal proposal = new Proposal(expectedTerm, this::leader);
         Task task = new Task(ByteBuffer.wrap(entry.clone()), proposal, expectedTerm);
         try {
-            running.apply(task);
+            raftNode.apply(task);
         } catch (IllegalStateException e) {
             // Shutting down; the library has told the proposal as well.
             proposal.result().completeExceptionally(new NotLeaderException("this node is stopping: " + e, leader));
@@ -336,13 +338,13 @@ public final class JraftNode implements ReplicatedLog {
      */
     @Override
     public CompletableFuture<Void> confirmLeadership(long expectedTerm) {
-        NodeImpl running = node;
-        if (running == null || closed.get() || leadingTerm != expectedTerm) {
-            return CompletableFuture.failedFuture(notLeading(expectedTerm));
+        NodeImpl raftNode = node;
+        if (raftNode == null || closed.get() || leadingTerm != expectedTerm) {
+            return CompletableFuture.failedFuture(notLeaderError(expectedTerm));
         }
-        return readIndex(running).handle((nothing, failure) -> {
+        return readIndex(raftNode).handle((ignored, failure) -> {
             if (leadingTerm != expectedTerm) {
-                throw new CompletionException(notLeading(expectedTerm));
+                throw new CompletionException(notLeaderError(expectedTerm));
             }
             if (failure != null) {
                 throw new CompletionException(failure);
@@ -353,80 +355,80 @@ public final class JraftNode implements ReplicatedLog {
 
     @Override
     public CompletableFuture<Void> catchUp() {
-        NodeImpl running = node;
-        return running == null || closed.get()
+        NodeImpl raftNode = node;
+        return raftNode == null || closed.get()
                 ? CompletableFuture.failedFuture(new NotLeaderException("this node doesn't run", leader))
-                : readIndex(running);
+                : readIndex(raftNode);
     }
 
-    private CompletableFuture<Void> readIndex(NodeImpl running) {
-        CompletableFuture<Void> read = new CompletableFuture<>();
-        ReadIndexClosure answer = new ReadIndexClosure(2L * settings.electionTimeoutMillis()) {
+    private CompletableFuture<Void> readIndex(NodeImpl raftNode) {
+        CompletableFuture<Void> future = new CompletableFuture<>();
+        ReadIndexClosure closure = new ReadIndexClosure(2L * settings.electionTimeoutMillis()) {
             @Override
             public void run(Status status, long index, byte @Nullable [] context) {
                 if (status.isOk()) {
-                    read.complete(null);
+                    future.complete(null);
                 } else {
-                    read.completeExceptionally(failure("no quorum answered", status));
+                    future.completeExceptionally(failure("no quorum answered", status));
                 }
             }
         };
         try {
-            running.readIndex(ReadOnlyOption.ReadOnlySafe, new byte[0], answer);
+            raftNode.readIndex(ReadOnlyOption.ReadOnlySafe, new byte[0], closure);
         } catch (IllegalStateException e) {
-            read.completeExceptionally(new NotLeaderException("this node is stopping: " + e, leader));
+            future.completeExceptionally(new NotLeaderException("this node is stopping: " + e, leader));
         }
-        return read;
+        return future;
     }
 
-    private NotLeaderException notLeading(long expectedTerm) {
+    private NotLeaderException notLeaderError(long expectedTerm) {
         long term = leadingTerm;
         return new NotLeaderException(
                 "this node does not lead in term " + expectedTerm + (term < 0 ? "" : " but in term " + term), leader);
     }
 
-    private static IllegalStateException failure(String what, Status status) {
-        return new IllegalStateException(what + ": " + status.getErrorMsg() + " (" + status.getCode() + ")");
+    private static IllegalStateException failure(String message, Status status) {
+        return new IllegalStateException(message + ": " + status.getErrorMsg() + " (" + status.getCode() + ")");
     }
 
     @Override
-    public @Nullable Endpoint leader() {
+    public @Nullable HostPort leader() {
         return leader;
     }
 
     /** {@inheritDoc} The list is as this node knows it. Not to be called by the listener. */
     @Override
-    public List<Endpoint> members() {
-        NodeImpl running = node;
-        if (running == null) {
+    public List<HostPort> members() {
+        NodeImpl raftNode = node;
+        if (raftNode == null) {
             return settings.initialMembers();
         }
-        Configuration seen = running.getCurrentConf();
-        return seen == null ? settings.initialMembers() : ours(seen.listPeers());
+        Configuration configuration = raftNode.getCurrentConf();
+        return configuration == null ? settings.initialMembers() : toHostPorts(configuration.listPeers());
     }
 
     /** The limits of this node's port, with its refusals, for metrics. */
-    public PortLimits limits() {
+    public ConnectionLimits limits() {
         return transport.server().limits();
     }
 
     /** Whether this node has a live connection to the other member. */
-    public boolean reaches(Endpoint member) {
+    public boolean isConnected(HostPort member) {
         return transport.isConnected(PeerTransport.peerId(member).getEndpoint());
     }
 
-    private static List<Endpoint> ours(Collection<PeerId> peers) {
+    private static List<HostPort> toHostPorts(Collection<PeerId> peers) {
         return peers.stream()
-                .map(peer -> PeerTransport.ours(peer.getEndpoint()))
+                .map(peer -> PeerTransport.toHostPort(peer.getEndpoint()))
                 .sorted()
                 .toList();
     }
 
     /** {@inheritDoc} The new member must answer within four election timeouts. */
     @Override
-    public CompletableFuture<Void> addMember(Endpoint member) {
-        NodeImpl running = node;
-        if (running == null || leadingTerm < 0) {
+    public CompletableFuture<Void> addMember(HostPort member) {
+        NodeImpl raftNode = node;
+        if (raftNode == null || leadingTerm < 0) {
             return CompletableFuture.failedFuture(new NotLeaderException("members are changed on the leader", leader));
         }
         // The library gives a new member up at once when there is no connection to it yet.
@@ -441,143 +443,148 @@ public final class JraftNode implements ReplicatedLog {
                                                 + " is not added: it can't be reached; start it in join mode with an empty data directory, and check address and TLS keys")
                                 : e))
                 .thenCompose(ready -> checkGeneration(member))
-                .thenCompose(checked -> change(
+                .thenCompose(checked -> changeMembers(
                         "member " + member + " is not added",
-                        done -> running.addPeer(PeerTransport.peerId(member), done)));
+                        done -> raftNode.addPeer(PeerTransport.peerId(member), done)));
     }
 
     /** Fails if the member has the log of another generation. The library would only report that it does not catch up. */
-    private CompletableFuture<Void> checkGeneration(Endpoint member) {
+    private CompletableFuture<Void> checkGeneration(HostPort member) {
         if (member.equals(settings.self())) {
             return CompletableFuture.completedFuture(null);
         }
-        long own = generations.generation();
+        long localGeneration = generations.generation();
         GenerationRequest request =
-                GenerationRequest.newBuilder().setGeneration(own).build();
-        return ask(member, request, GenerationAnswer.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
-                .thenAccept(theirs -> {
-                    if (!theirs.getLogEmpty() && theirs.getGeneration() != own) {
+                GenerationRequest.newBuilder().setGeneration(localGeneration).build();
+        return call(member, request, GenerationAnswer.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
+                .thenAccept(response -> {
+                    if (!response.getLogEmpty() && response.getGeneration() != localGeneration) {
                         throw new IllegalStateException(
                                 "member " + member + " is not added: it has the log of generation "
-                                        + theirs.getGeneration() + ", not " + own
+                                        + response.getGeneration() + ", not " + localGeneration
                                         + ". Stop it, run 'ha-master reset' there, and start it again.");
                     }
                 });
     }
 
     @Override
-    public CompletableFuture<Void> removeMember(Endpoint member) {
-        NodeImpl running = node;
-        if (running == null || leadingTerm < 0) {
+    public CompletableFuture<Void> removeMember(HostPort member) {
+        NodeImpl raftNode = node;
+        if (raftNode == null || leadingTerm < 0) {
             return CompletableFuture.failedFuture(new NotLeaderException("members are changed on the leader", leader));
         }
-        return change(
-                "member " + member + " is not removed", done -> running.removePeer(PeerTransport.peerId(member), done));
+        return changeMembers(
+                "member " + member + " is not removed",
+                done -> raftNode.removePeer(PeerTransport.peerId(member), done));
     }
 
-    private interface Change {
-        void begin(Closure done);
+    private interface ConfigChange {
+        void start(Closure done);
     }
 
-    private CompletableFuture<Void> change(String otherwise, Change change) {
-        CompletableFuture<Void> changed = new CompletableFuture<>();
+    private CompletableFuture<Void> changeMembers(String failurePrefix, ConfigChange change) {
+        CompletableFuture<Void> future = new CompletableFuture<>();
         try {
-            change.begin(status -> {
+            change.start(status -> {
                 if (status.isOk()) {
-                    changed.complete(null);
+                    future.complete(null);
                 } else if (status.getRaftError() == RaftError.EPERM && leadingTerm < 0) {
-                    changed.completeExceptionally(new NotLeaderException(
-                            otherwise + ", as far as is known: " + status.getErrorMsg(), leader));
+                    future.completeExceptionally(new NotLeaderException(
+                            failurePrefix + ", as far as is known: " + status.getErrorMsg(), leader));
                 } else {
-                    changed.completeExceptionally(failure(otherwise, status));
+                    future.completeExceptionally(failure(failurePrefix, status));
                 }
             });
         } catch (IllegalArgumentException e) {
-            changed.completeExceptionally(new IllegalStateException(otherwise + ": " + e.getMessage(), e));
+            future.completeExceptionally(new IllegalStateException(failurePrefix + ": " + e.getMessage(), e));
         }
-        return changed;
+        return future;
     }
 
     /** {@inheritDoc} Fails after three election timeouts at the latest; this node may then lead again. */
     @Override
-    public CompletableFuture<Void> transferLeadership(Endpoint member) {
-        NodeImpl running = node;
-        if (running == null || leadingTerm < 0) {
+    public CompletableFuture<Void> transferLeadership(HostPort member) {
+        NodeImpl raftNode = node;
+        if (raftNode == null || leadingTerm < 0) {
             return CompletableFuture.failedFuture(
                     new NotLeaderException("leadership is handed over by the leader", leader));
         }
-        Transfer begun = new Transfer(
+        Transfer pending = new Transfer(
                 member,
                 new CompletableFuture<Void>().orTimeout(3L * settings.electionTimeoutMillis(), TimeUnit.MILLISECONDS));
-        if (!transfer.compareAndSet(null, begun)) {
+        if (!transfer.compareAndSet(null, pending)) {
             return CompletableFuture.failedFuture(
                     new IllegalStateException("leadership is being handed over already; wait for that"));
         }
-        Status status = running.transferLeadershipTo(PeerTransport.peerId(member));
+        Status status = raftNode.transferLeadershipTo(PeerTransport.peerId(member));
         if (!status.isOk()) {
-            begun.done.completeExceptionally(failure("leadership stays: " + member + " does not take it", status));
+            pending.done.completeExceptionally(failure("leadership stays: " + member + " does not take it", status));
         } else if (member.equals(settings.self())) {
-            begun.done.complete(null);
+            pending.done.complete(null);
         }
-        return begun.done.whenComplete((nothing, failure) -> transfer.compareAndSet(begun, null));
+        return pending.done.whenComplete((ignored, failure) -> transfer.compareAndSet(pending, null));
     }
 
     /**
      * Sets the function that tells other masters which members this master hears. To be called before {@link #start}; the function must
      * not block.
      */
-    public void answerHearing(Function<HearingRequest, CompletableFuture<HearingAnswer>> answers) {
-        transport.server().registerProcessor(new QuestionProcessor<>(HearingRequest.class, answers, requests));
+    public void setLivenessHandler(Function<HearingRequest, CompletableFuture<HearingAnswer>> handler) {
+        transport
+                .server()
+                .registerProcessor(new PeerRequestProcessor<>(HearingRequest.class, handler, requestExecutor));
     }
 
     /**
      * Asks another master which members it hears. Any thread.
      *
-     * @param limit the longest wait for the answer
+     * @param timeout the longest wait for the answer
      * @return the answer; fails if the master isn't connected, or doesn't answer in time
      */
-    public CompletableFuture<HearingAnswer> askHearing(Endpoint member, HearingRequest request, Duration limit) {
-        return ask(member, request, HearingAnswer.class, limit);
+    public CompletableFuture<HearingAnswer> requestLiveness(HostPort member, HearingRequest request, Duration timeout) {
+        return call(member, request, HearingAnswer.class, timeout);
     }
 
     /** Answers leaders that ask what this master finds of the endpoints. To be called before {@link #start}; must not block. */
-    public void answerEndpoints(Function<EndpointsRequest, CompletableFuture<EndpointsAnswer>> answers) {
-        transport.server().registerProcessor(new QuestionProcessor<>(EndpointsRequest.class, answers, requests));
+    public void setEndpointsHandler(Function<EndpointsRequest, CompletableFuture<EndpointsAnswer>> handler) {
+        transport
+                .server()
+                .registerProcessor(new PeerRequestProcessor<>(EndpointsRequest.class, handler, requestExecutor));
     }
 
-    /** Asks another master what it finds of the endpoints; as {@link #askHearing}. */
-    public CompletableFuture<EndpointsAnswer> askEndpoints(Endpoint member, Duration limit) {
-        return ask(member, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class, limit);
+    /** Asks another master what it finds of the endpoints; as {@link #requestLiveness}. */
+    public CompletableFuture<EndpointsAnswer> requestEndpoints(HostPort member, Duration timeout) {
+        return call(member, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class, timeout);
     }
 
     /** The problem of a disk that does not complete writes; null if it does. Any thread; does not block. */
     public @Nullable Problem diskProblem() {
-        return disk.problem();
+        return diskMonitor.problem();
     }
 
     /**
-     * Sets the source of this master's response to {@link #askProblems}. To be called before {@link #start}. The supplier runs on the
+     * Sets the source of this master's response to {@link #requestProblems}. To be called before {@link #start}. The supplier runs on the
      * network thread and must not block: the request threads may all be waiting for a hung disk.
      */
-    public void answerProblems(Supplier<List<Problem>> problems) {
+    public void setProblemsSupplier(Supplier<List<Problem>> problems) {
         transport
                 .server()
-                .registerProcessor(new QuestionProcessor<>(
+                .registerProcessor(new PeerRequestProcessor<>(
                         ProblemsRequest.class,
                         request -> {
-                            ProblemsAnswer.Builder answer = ProblemsAnswer.newBuilder();
-                            LinkWriter.addProblems(problems.get(), answer::addProblems);
-                            return CompletableFuture.completedFuture(answer.build());
+                            ProblemsAnswer.Builder response = ProblemsAnswer.newBuilder();
+                            MessageEncoder.addProblems(problems.get(), response::addProblems);
+                            return CompletableFuture.completedFuture(response.build());
                         },
                         Runnable::run));
     }
 
-    /** Queries another master for its own problems, which have no subject. Fails as {@link #askHearing} does. Any thread. */
-    public CompletableFuture<List<Problem>> askProblems(Endpoint member, Duration timeout) {
-        return ask(member, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class, timeout)
-                .thenApply(answer -> {
+    /** Queries another master for its own problems, which have no subject. Fails as {@link #requestLiveness} does. Any thread. */
+    public CompletableFuture<List<Problem>> requestProblems(HostPort member, Duration timeout) {
+        return call(member, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class, timeout)
+                .thenApply(response -> {
                     try {
-                        return LinkReader.problems("problems", answer.getProblemsList());
+                        return MessageDecoder.problems("problems", response.getProblemsList());
                     } catch (WireException e) {
                         throw new CompletionException(e);
                     }
@@ -585,12 +592,12 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /** The other masters to which this node has a live connection. Any thread; does not block. */
-    public List<Endpoint> connectedPeers() {
+    public List<HostPort> connectedPeers() {
         return transport.connectedPeers();
     }
 
-    private <A> CompletableFuture<A> ask(Endpoint member, Message request, Class<A> expected, Duration limit) {
-        return transport.link(member).ask(request, expected, limit);
+    private <A> CompletableFuture<A> call(HostPort member, Message request, Class<A> responseType, Duration timeout) {
+        return transport.link(member).request(request, responseType, timeout);
     }
 
     /** The transport, for fault tests in this package. */
@@ -605,76 +612,76 @@ public final class JraftNode implements ReplicatedLog {
             return;
         }
         timers.shutdownNow();
-        disk.close();
-        NodeImpl running = node;
-        if (running != null) {
+        diskMonitor.close();
+        NodeImpl raftNode = node;
+        if (raftNode != null) {
             // The library can wait for ever in here; on a thread of its own it holds nobody else.
-            Thread stopping = new Thread(() -> stop(running), "raft-stop");
-            stopping.setDaemon(true);
-            stopping.start();
+            Thread stopThread = new Thread(() -> stop(raftNode), "raft-stop");
+            stopThread.setDaemon(true);
+            stopThread.start();
             try {
-                stopping.join(CLOSE_MILLIS);
+                stopThread.join(CLOSE_TIMEOUT_MILLIS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
             }
-            if (stopping.isAlive()) {
-                LOG.warn("the Raft node did not stop in {} ms; the process must end", CLOSE_MILLIS);
+            if (stopThread.isAlive()) {
+                LOG.warn("the Raft node did not stop in {} ms; the process must end", CLOSE_TIMEOUT_MILLIS);
             }
             NodeManager.getInstance()
                     .removeAddress(PeerTransport.peerId(settings.self()).getEndpoint());
         }
         transport.close();
-        requests.shutdown();
-        appends.shutdownGracefully();
-        files.shutdown();
-        DataDirectory held = directory;
-        if (held != null) {
+        requestExecutor.shutdown();
+        appendExecutor.shutdownGracefully();
+        snapshotExecutor.shutdown();
+        RaftDataDirectory dataDir = directory;
+        if (dataDir != null) {
             try {
-                held.close();
+                dataDir.close();
             } catch (IOException e) {
-                LOG.warn("the lock of {} was not released: {}", held, e.toString());
+                LOG.warn("the lock of {} was not released: {}", dataDir, e.toString());
             }
         }
     }
 
-    private static void stop(NodeImpl running) {
-        running.shutdown();
+    private static void stop(NodeImpl raftNode) {
+        raftNode.shutdown();
         try {
-            running.join();
+            raftNode.join();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private void fault(String sentence, Throwable cause) {
-        if (faulted.compareAndSet(false, true)) {
-            DataDirectory held = directory;
+    private void reportFatalError(String message, Throwable cause) {
+        if (fatalErrorReported.compareAndSet(false, true)) {
+            RaftDataDirectory dataDir = directory;
             // Another probe of a hung disk would keep the master from stopping.
-            String complaint = held == null || disk.problem() != null ? null : held.complaint();
-            String told = complaint == null ? sentence : complaint;
-            LOG.error("{}", told, cause);
-            listener.fault(told, cause);
+            String diskError = dataDir == null || diskMonitor.problem() != null ? null : dataDir.checkDisk();
+            String fullMessage = diskError == null ? message : diskError;
+            LOG.error("{}", fullMessage, cause);
+            listener.onFatalError(fullMessage, cause);
         }
     }
 
-    private record Transfer(Endpoint to, CompletableFuture<Void> done) {}
+    private record Transfer(HostPort target, CompletableFuture<Void> done) {}
 
     private final class GenerationEvents implements GenerationGuard.Listener {
         private final AtomicBoolean superseded = new AtomicBoolean();
 
         @Override
-        public void joined(long generation) throws IOException {
+        public void onJoined(long generation) throws IOException {
             Objects.requireNonNull(directory).storeGeneration(generation);
             LOG.info("this master joins generation {} of the arbiter cluster", generation);
         }
 
         @Override
-        public void superseded(Endpoint peer, long generation) {
+        public void onSuperseded(HostPort peer, long generation) {
             if (closed.get() || !superseded.compareAndSet(false, true)) {
                 return;
             }
             // At once, so that the old masters cannot elect a leader while this process stops.
-            transport.cut();
+            transport.isolate();
             String message = "raft log: this master is superseded: its log is of generation " + generations.generation()
                     + ", but master " + peer + " was restored or recovered later, in generation " + generation
                     + ". To make this master join that generation, run 'ha-master reset --config FILE' and start it again.";
@@ -685,27 +692,27 @@ public final class JraftNode implements ReplicatedLog {
                 } catch (IOException e) {
                     cause.addSuppressed(e);
                 }
-                fault(message, cause);
+                reportFatalError(message, cause);
             });
         }
     }
 
     private final class NodeEvents implements LogStateMachine.Events {
         @Override
-        public void leading(long term) {
+        public void onLeaderStart(long term) {
             leader = settings.self();
             leadingTerm = term;
-            generations.logWritten();
-            electAsUsual();
-            Transfer open = transfer.get();
-            if (open != null) {
-                open.done.completeExceptionally(
-                        new IllegalStateException("leadership stays: " + open.to + " did not take it in time"));
+            generations.onLogWritten();
+            restoreElectionTimeout();
+            Transfer pending = transfer.get();
+            if (pending != null) {
+                pending.done.completeExceptionally(
+                        new IllegalStateException("leadership stays: " + pending.target + " did not take it in time"));
             }
         }
 
         @Override
-        public void notLeading() {
+        public void onLeaderStop() {
             leadingTerm = -1;
             if (settings.self().equals(leader)) {
                 leader = null;
@@ -713,41 +720,42 @@ public final class JraftNode implements ReplicatedLog {
         }
 
         @Override
-        public void following(LeaderChangeContext context) {
-            Endpoint now = PeerTransport.ours(context.getLeaderId().getEndpoint());
-            leader = now;
-            electAsUsual();
-            Transfer open = transfer.get();
-            if (open != null) {
-                if (now.equals(open.to)) {
-                    open.done.complete(null);
+        public void onStartFollowing(LeaderChangeContext context) {
+            HostPort newLeader = PeerTransport.toHostPort(context.getLeaderId().getEndpoint());
+            leader = newLeader;
+            restoreElectionTimeout();
+            Transfer pending = transfer.get();
+            if (pending != null) {
+                if (newLeader.equals(pending.target)) {
+                    pending.done.complete(null);
                 } else {
-                    open.done.completeExceptionally(new IllegalStateException(now + " leads, not " + open.to));
+                    pending.done.completeExceptionally(
+                            new IllegalStateException(newLeader + " leads, not " + pending.target));
                 }
             }
         }
 
         @Override
-        public void notFollowing() {
+        public void onStopFollowing() {
             leader = null;
         }
 
         @Override
-        public void membersChanged(Configuration members) {
-            List<Endpoint> now = new ArrayList<>(ours(members.listPeers()));
-            LOG.info("the members are now {}", now);
+        public void onMembersChanged(Configuration members) {
+            List<HostPort> peers = new ArrayList<>(toHostPorts(members.listPeers()));
+            LOG.info("the members are now {}", peers);
             if (generations.generation() > 0) {
                 // A recovered master is the only voter. It must still notice if another master was recovered after it.
-                now.addAll(settings.initialMembers());
+                peers.addAll(settings.initialMembers());
             }
-            transport.keep(now);
+            transport.setPeers(peers);
         }
 
         @Override
-        public void snapshotDue() {
-            NodeImpl running = node;
-            if (running != null && !closed.get() && savingSnapshot.compareAndSet(false, true)) {
-                running.snapshot(status -> {
+        public void onSnapshotDue() {
+            NodeImpl raftNode = node;
+            if (raftNode != null && !closed.get() && savingSnapshot.compareAndSet(false, true)) {
+                raftNode.snapshot(status -> {
                     savingSnapshot.set(false);
                     if (!status.isOk()) {
                         LOG.info("no snapshot was saved: {}", status);
@@ -757,8 +765,8 @@ public final class JraftNode implements ReplicatedLog {
         }
 
         @Override
-        public void failed(String sentence, Throwable cause) {
-            fault(sentence, cause);
+        public void onFailure(String message, Throwable cause) {
+            reportFatalError(message, cause);
         }
     }
 }

@@ -3,7 +3,7 @@ package org.haarbiter.master.raft;
 import java.util.function.Supplier;
 
 /**
- * The listener through which the log informs its owner. All methods but {@link #fault} are called by one thread, in log order; none
+ * The listener through which the log informs its owner. All methods but {@link #onFatalError} are called by one thread, in log order; none
  * may block. State lives in memory: a restart loads the newest snapshot and applies every later entry again. So applying must have
  * no effect outside the state.
  */
@@ -21,16 +21,16 @@ public interface LogListener {
     /**
      * Replaces the state. An exception stops the node.
      *
-     * @param upTo the index of the newest entry that the snapshot stands for
+     * @param lastIndex the index of the newest entry that the snapshot stands for
      */
-    void loadSnapshot(long upTo, byte[] snapshot);
+    void loadSnapshot(long lastIndex, byte[] snapshot);
 
     /** This node leads from here on; every earlier entry has been applied. */
-    void leaderStarted(long term);
+    void onLeaderStart(long term);
 
     /** This node no longer leads. */
-    void leaderStopped(long term);
+    void onLeaderStop(long term);
 
     /** The node can't go on (disk full or read-only, log damaged, an entry that can't be applied): stop the process. */
-    void fault(String sentence, Throwable cause);
+    void onFatalError(String message, Throwable cause);
 }

@@ -28,35 +28,35 @@ final class LogStateMachine implements StateMachine {
 
     /** The further events that the node needs. Called by the log's thread; none may block. */
     interface Events {
-        void leading(long term);
+        void onLeaderStart(long term);
 
-        void notLeading();
+        void onLeaderStop();
 
-        void following(LeaderChangeContext context);
+        void onStartFollowing(LeaderChangeContext context);
 
-        void notFollowing();
+        void onStopFollowing();
 
-        void membersChanged(Configuration members);
+        void onMembersChanged(Configuration members);
 
         /** A snapshot is due. Called again and again until a snapshot is saved. */
-        void snapshotDue();
+        void onSnapshotDue();
 
         /** Reports a failure that the node can't go on after. Any thread. */
-        void failed(String sentence, Throwable cause);
+        void onFailure(String message, Throwable cause);
     }
 
     private final LogListener listener;
     private final Events events;
-    private final Executor files;
+    private final Executor snapshotExecutor;
     private final int snapshotEveryEntries;
     private @Nullable Throwable listenerFailure;
     private long leaderTerm = -1;
-    private int sinceSnapshot;
+    private int entriesSinceSnapshot;
 
-    LogStateMachine(LogListener listener, Events events, Executor files, int snapshotEveryEntries) {
+    LogStateMachine(LogListener listener, Events events, Executor snapshotExecutor, int snapshotEveryEntries) {
         this.listener = listener;
         this.events = events;
-        this.files = files;
+        this.snapshotExecutor = snapshotExecutor;
         this.snapshotEveryEntries = snapshotEveryEntries;
     }
 
@@ -76,28 +76,28 @@ final class LogStateMachine implements StateMachine {
                 return;
             }
             if (entries.done() instanceof Proposal proposal) {
-                proposal.applied(entries.getIndex());
+                proposal.onApplied(entries.getIndex());
                 proposal.run(Status.OK());
             }
-            sinceSnapshot++;
+            entriesSinceSnapshot++;
             entries.next();
         }
-        if (sinceSnapshot >= snapshotEveryEntries) {
-            events.snapshotDue();
+        if (entriesSinceSnapshot >= snapshotEveryEntries) {
+            events.onSnapshotDue();
         }
     }
 
     @Override
     public void onSnapshotSave(SnapshotWriter writer, Closure done) {
-        Supplier<byte[]> taken = listener.saveSnapshot();
-        sinceSnapshot = 0;
-        files.execute(() -> {
+        Supplier<byte[]> serializer = listener.saveSnapshot();
+        entriesSinceSnapshot = 0;
+        snapshotExecutor.execute(() -> {
             byte[] state;
             try {
-                state = taken.get();
+                state = serializer.get();
             } catch (Throwable e) {
                 done.run(new Status(RaftError.EINVAL, "the state can't be saved: %s", e));
-                events.failed("raft log: the state can't be saved as a snapshot: " + e, e);
+                events.onFailure("raft log: the state can't be saved as a snapshot: " + e, e);
                 return;
             }
             Status status = Status.OK();
@@ -117,10 +117,10 @@ final class LogStateMachine implements StateMachine {
     @Override
     public boolean onSnapshotLoad(SnapshotReader reader) {
         try {
-            long upTo = reader.load().getLastIncludedIndex();
-            listener.loadSnapshot(upTo, SnapshotFile.read(Path.of(reader.getPath(), SnapshotFile.NAME)));
-            LOG.info("snapshot loaded: it stands for the log's entries up to {}", upTo);
-            sinceSnapshot = 0;
+            long lastIndex = reader.load().getLastIncludedIndex();
+            listener.loadSnapshot(lastIndex, SnapshotFile.read(Path.of(reader.getPath(), SnapshotFile.NAME)));
+            LOG.info("snapshot loaded: it stands for the log's entries up to {}", lastIndex);
+            entriesSinceSnapshot = 0;
             return true;
         } catch (Throwable e) {
             // An exception that left this method would leave the library waiting for ever.
@@ -133,48 +133,48 @@ final class LogStateMachine implements StateMachine {
     @Override
     public void onLeaderStart(long term) {
         leaderTerm = term;
-        events.leading(term);
-        tell("that this node leads", () -> listener.leaderStarted(term));
+        events.onLeaderStart(term);
+        notifyListener("that this node leads", () -> listener.onLeaderStart(term));
     }
 
     @Override
     public void onLeaderStop(Status status) {
-        events.notLeading();
+        events.onLeaderStop();
         if (leaderTerm >= 0) {
             long term = leaderTerm;
             leaderTerm = -1;
             LOG.info("this node leads no more in term {}: {}", term, status.getErrorMsg());
-            tell("that this node leads no more", () -> listener.leaderStopped(term));
+            notifyListener("that this node leads no more", () -> listener.onLeaderStop(term));
         }
     }
 
-    private void tell(String what, Runnable call) {
+    private void notifyListener(String description, Runnable call) {
         try {
             call.run();
         } catch (Throwable e) {
-            events.failed("raft log: the master failed when it was told " + what + ": " + e, e);
+            events.onFailure("raft log: the master failed when it was told " + description + ": " + e, e);
         }
     }
 
     @Override
     public void onStartFollowing(LeaderChangeContext context) {
-        events.following(context);
+        events.onStartFollowing(context);
     }
 
     @Override
     public void onStopFollowing(LeaderChangeContext context) {
-        events.notFollowing();
+        events.onStopFollowing();
     }
 
     @Override
     public void onConfigurationCommitted(Configuration members) {
-        events.membersChanged(members);
+        events.onMembersChanged(members);
     }
 
     @Override
     public void onError(RaftException error) {
         Throwable cause = listenerFailure == null ? error : listenerFailure;
-        events.failed(
+        events.onFailure(
                 "raft log: " + error.getType() + ": " + error.getStatus().getErrorMsg()
                         + (listenerFailure == null ? "" : ": " + listenerFailure),
                 cause);

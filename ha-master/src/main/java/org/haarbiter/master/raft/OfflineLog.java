@@ -32,9 +32,9 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.haarbiter.wire.LastIndexAnswer;
-import org.haarbiter.wire.LastIndexRequest;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.LastIndexAnswer;
+import org.haarbiter.common.protocol.LastIndexRequest;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,7 +54,7 @@ public final class OfflineLog implements AutoCloseable {
     private static final long MILLIS_PER_NUMBER = 250;
 
     /** The step beyond the highest known number if the clock is behind it. */
-    private static final long STEP_WITHOUT_CLOCK = 100_000;
+    private static final long FALLBACK_STEP = 100_000;
 
     private static final Duration PEER_TIMEOUT = Duration.ofSeconds(20);
     private static final int CONNECT_TIMEOUT_MILLIS = 3_000;
@@ -65,17 +65,17 @@ public final class OfflineLog implements AutoCloseable {
     /** Receives the contents of a log, in order. */
     public interface Reader {
         /** Takes the newest snapshot, if there is one, before any entry. */
-        void snapshot(byte[] state) throws IOException;
+        void onSnapshot(byte[] state) throws IOException;
 
         /** Takes an entry that follows the snapshot. */
-        void entry(long index, byte[] entry) throws IOException;
+        void onEntry(long index, byte[] entry) throws IOException;
     }
 
     /** The last entry of a log. Of two logs, the one with the higher term is the more recent; with equal terms, the higher index. */
-    public record End(long term, long index) {}
+    public record LastEntry(long term, long index) {}
 
     private final RaftSettings settings;
-    private final DataDirectory directory;
+    private final RaftDataDirectory directory;
     private final PosixFileAttributes owner;
 
     /** The data directory, or the outermost of its parents that had to be created. */
@@ -101,7 +101,7 @@ public final class OfflineLog implements AutoCloseable {
             // With the usual permissions: on a new host, the master's user must pass through them later.
             Files.createDirectories(path.resolveSibling(""));
         }
-        this.directory = DataDirectory.lock(path);
+        this.directory = RaftDataDirectory.lock(path);
     }
 
     /**
@@ -109,14 +109,15 @@ public final class OfflineLog implements AutoCloseable {
      *
      * @throws IOException if an address accepts connections but no master of this arbiter cluster responds there
      */
-    public SortedMap<Endpoint, Long> runningWithLog(Collection<Endpoint> masters) throws IOException {
-        SortedMap<Endpoint, Long> found = new TreeMap<>();
-        List<Endpoint> listening = masters.stream().filter(OfflineLog::listens).toList();
+    public SortedMap<HostPort, Long> runningWithLog(Collection<HostPort> masters) throws IOException {
+        SortedMap<HostPort, Long> found = new TreeMap<>();
+        List<HostPort> listening =
+                masters.stream().filter(OfflineLog::isListening).toList();
         if (listening.isEmpty()) {
             return found;
         }
         try (PeerTransport transport = new PeerTransport(settings.withConnectTimeout(CONNECT_TIMEOUT_MILLIS))) {
-            for (Endpoint master : listening) {
+            for (HostPort master : listening) {
                 found.put(master, lastIndex(master, transport.link(master)));
             }
         }
@@ -124,7 +125,7 @@ public final class OfflineLog implements AutoCloseable {
         return found;
     }
 
-    private static boolean listens(Endpoint master) {
+    private static boolean isListening(HostPort master) {
         try (Socket socket = new Socket()) {
             socket.connect(new InetSocketAddress(master.host(), master.port()), CONNECT_TIMEOUT_MILLIS);
             return true;
@@ -134,12 +135,12 @@ public final class OfflineLog implements AutoCloseable {
         }
     }
 
-    private static long lastIndex(Endpoint master, PeerLink link) throws IOException {
+    private static long lastIndex(HostPort master, PeerLink link) throws IOException {
         try {
             return link.whenReady()
                     .orTimeout(PEER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .thenCompose(ready ->
-                            link.ask(LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, PEER_TIMEOUT))
+                            link.request(LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, PEER_TIMEOUT))
                     .join()
                     .getLastIndex();
         } catch (CompletionException e) {
@@ -157,9 +158,9 @@ public final class OfflineLog implements AutoCloseable {
      * @throws RaftStartException if there is no log of this arbiter cluster and format version
      * @throws IOException if the log is damaged
      */
-    public End read(Reader reader) throws RaftStartException, IOException {
-        DataDirectory.checkFormatVersion(settings.dataDirectory().toAbsolutePath());
-        End end = new End(0, 0);
+    public LastEntry read(Reader reader) throws RaftStartException, IOException {
+        RaftDataDirectory.checkFormatVersion(settings.dataDirectory().toAbsolutePath());
+        LastEntry end = new LastEntry(0, 0);
         if (directory.belongsTo(settings.clusterId())) {
             end = readEntries(readSnapshot(reader), reader);
         }
@@ -172,22 +173,22 @@ public final class OfflineLog implements AutoCloseable {
         return end;
     }
 
-    private End readSnapshot(Reader reader) throws IOException {
-        LocalSnapshotStorage storage = snapshots(directory.snapshots());
+    private LastEntry readSnapshot(Reader reader) throws IOException {
+        LocalSnapshotStorage storage = openSnapshots(directory.snapshots());
         if (storage.getLastSnapshotIndex() == 0) {
-            return new End(0, 0);
+            return new LastEntry(0, 0);
         }
         try (SnapshotReader snapshot = storage.open()) {
             RaftOutter.SnapshotMeta meta = snapshot == null ? null : snapshot.load();
             if (snapshot == null || meta == null) {
                 throw new IOException("the snapshot in " + directory.snapshots() + " is damaged");
             }
-            reader.snapshot(SnapshotFile.read(Path.of(snapshot.getPath(), SnapshotFile.NAME)));
-            return new End(meta.getLastIncludedTerm(), meta.getLastIncludedIndex());
+            reader.onSnapshot(SnapshotFile.read(Path.of(snapshot.getPath(), SnapshotFile.NAME)));
+            return new LastEntry(meta.getLastIncludedTerm(), meta.getLastIncludedIndex());
         }
     }
 
-    private End readEntries(End snapshot, Reader reader) throws RaftStartException, IOException {
+    private LastEntry readEntries(LastEntry snapshot, Reader reader) throws RaftStartException, IOException {
         directory.loadNativeLibrary();
         LogStorageTuning.apply();
         WalRecovery.run(directory.log());
@@ -205,9 +206,9 @@ public final class OfflineLog implements AutoCloseable {
                 // The master stopped after it had installed a leader's snapshot, before it discarded its diverged log.
                 return snapshot;
             }
-            End end = snapshot;
-            long last = log.getLastLogIndex();
-            for (long index = snapshot.index() + 1; index <= last; index++) {
+            LastEntry end = snapshot;
+            long lastIndex = log.getLastLogIndex();
+            for (long index = snapshot.index() + 1; index <= lastIndex; index++) {
                 LogEntry entry = log.getEntry(index);
                 if (entry == null || entry.isCorrupted()) {
                     throw new IOException("entry " + index + " in " + directory.log() + " is missing or damaged");
@@ -216,9 +217,9 @@ public final class OfflineLog implements AutoCloseable {
                     ByteBuffer data = entry.getData().duplicate();
                     byte[] bytes = new byte[data.remaining()];
                     data.get(bytes);
-                    reader.entry(index, bytes);
+                    reader.onEntry(index, bytes);
                 }
-                end = new End(entry.getId().getTerm(), index);
+                end = new LastEntry(entry.getId().getTerm(), index);
             }
             return end;
         } finally {
@@ -232,11 +233,12 @@ public final class OfflineLog implements AutoCloseable {
      * @param highestKnown the highest log index or term of the state from which the generation starts
      * @param masters the Raft addresses of all masters. No two of them choose the same number, even at the same moment
      */
-    public long nextGeneration(long highestKnown, List<Endpoint> masters, long wallMillis) throws RaftStartException {
-        long known = Math.max(highestKnown, directory.generation());
-        long byClock = (wallMillis - CLOCK_ORIGIN.toEpochMilli()) / MILLIS_PER_NUMBER;
-        long least = byClock > known ? byClock : known + STEP_WITHOUT_CLOCK;
-        return least + Math.floorMod(masters.indexOf(settings.self()) - least, masters.size());
+    public long nextGeneration(long highestKnown, List<HostPort> masters, long timestampMillis)
+            throws RaftStartException {
+        long highest = Math.max(highestKnown, directory.generation());
+        long fromClock = (timestampMillis - CLOCK_ORIGIN.toEpochMilli()) / MILLIS_PER_NUMBER;
+        long min = fromClock > highest ? fromClock : highest + FALLBACK_STEP;
+        return min + Math.floorMod(masters.indexOf(settings.self()) - min, masters.size());
     }
 
     /**
@@ -245,10 +247,10 @@ public final class OfflineLog implements AutoCloseable {
      * @param voters the Raft addresses of the new generation's members, including this master
      * @return the subdirectory with the previous log; null if there was none
      */
-    public @Nullable Path startGeneration(long generation, byte[] state, List<Endpoint> voters) throws IOException {
+    public @Nullable Path startGeneration(long generation, byte[] state, List<HostPort> voters) throws IOException {
         Path staged = directory.newSubdirectory("staged-");
         try (SnapshotWriter writer =
-                snapshots(staged.resolve(DataDirectory.SNAPSHOTS)).create()) {
+                openSnapshots(staged.resolve(RaftDataDirectory.SNAPSHOTS)).create()) {
             if (writer == null) {
                 throw new IOException("a snapshot cannot be created in " + staged);
             }
@@ -262,18 +264,19 @@ public final class OfflineLog implements AutoCloseable {
                             .toList())
                     .build());
         }
-        Path votes = Files.createDirectory(staged.resolve(DataDirectory.VOTES)).resolve(VOTES_FILE);
+        Path votes =
+                Files.createDirectory(staged.resolve(RaftDataDirectory.VOTES)).resolve(VOTES_FILE);
         LocalStorageOutter.StablePBMeta term = LocalStorageOutter.StablePBMeta.newBuilder()
                 .setTerm(generation)
                 .setVotedfor(PeerId.emptyPeer().toString())
                 .build();
-        if (snapshots(staged.resolve(DataDirectory.SNAPSHOTS)).getLastSnapshotIndex() != generation
+        if (openSnapshots(staged.resolve(RaftDataDirectory.SNAPSHOTS)).getLastSnapshotIndex() != generation
                 || !new ProtoBufFile(votes.toString()).save(term, true)) {
             throw new IOException("the new log cannot be written to " + staged);
         }
-        Path aside = directory.moveAside();
+        Path archivePath = directory.archive();
         directory.install(staged, generation, settings);
-        return aside;
+        return archivePath;
     }
 
     /**
@@ -282,10 +285,10 @@ public final class OfflineLog implements AutoCloseable {
      * @return the subdirectory with the previous log; null if there was none
      */
     public @Nullable Path reset() throws IOException {
-        return directory.moveAside();
+        return directory.archive();
     }
 
-    private static LocalSnapshotStorage snapshots(Path path) throws IOException {
+    private static LocalSnapshotStorage openSnapshots(Path path) throws IOException {
         LocalSnapshotStorage storage = new LocalSnapshotStorage(path.toString(), null, new RaftOptions());
         if (!storage.init(null)) {
             throw new IOException("the snapshots in " + path + " cannot be opened");

@@ -29,7 +29,7 @@ final class PeerClient implements RpcClient {
         }
         transport = nodeOptions.transport();
         if (replicators != null) {
-            transport.onConnected(replicators);
+            transport.addReplicatorGroup(replicators);
         }
         return true;
     }
@@ -64,17 +64,17 @@ final class PeerClient implements RpcClient {
     @Override
     public Object invokeSync(Endpoint endpoint, Object request, @Nullable InvokeContext context, long timeoutMillis)
             throws InterruptedException, RemotingException {
-        CompletableFuture<Object> answer = new CompletableFuture<>();
+        CompletableFuture<Object> response = new CompletableFuture<>();
         InvokeCallback callback = (result, failure) -> {
             if (failure != null) {
-                answer.completeExceptionally(failure);
+                response.completeExceptionally(failure);
             } else {
-                answer.complete(result);
+                response.complete(result);
             }
         };
         invokeAsync(endpoint, request, context, callback, timeoutMillis);
         try {
-            return answer.get(timeoutMillis, TimeUnit.MILLISECONDS);
+            return response.get(timeoutMillis, TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             throw new InvokeTimeoutException(e);
         } catch (ExecutionException e) {
@@ -94,10 +94,10 @@ final class PeerClient implements RpcClient {
     }
 
     private PeerTransport transport() {
-        PeerTransport known = transport;
-        if (known == null) {
+        PeerTransport current = transport;
+        if (current == null) {
             throw new IllegalStateException("used before init");
         }
-        return known;
+        return current;
     }
 }

@@ -34,10 +34,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.wire.FormatVersion;
-import org.haarbiter.wire.GenerationAnswer;
-import org.haarbiter.wire.GenerationRequest;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.GenerationRequest;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,39 +50,39 @@ import org.slf4j.LoggerFactory;
 final class PeerLink {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLink.class);
 
-    private static final int FIRST_PAUSE_MILLIS = 20;
-    private static final int LONGEST_PAUSE_MILLIS = 250;
-    private static final int UNANSWERED_PINGS = 3;
-    private static final int QUEUED_BYTES = 8 << 20;
+    private static final int MIN_BACKOFF_MILLIS = 20;
+    private static final int MAX_BACKOFF_MILLIS = 250;
+    private static final int MAX_MISSED_PINGS = 3;
+    private static final int MAX_QUEUED_BYTES = 8 << 20;
 
     private final PeerTransport transport;
-    private final Endpoint peer;
+    private final HostPort peer;
     private final EventLoop loop;
 
     private final Map<Long, Call> calls = new LinkedHashMap<>();
     private final List<CompletableFuture<Void>> awaitingReady = new ArrayList<>();
-    private long lastCall;
-    private int pauseMillis = FIRST_PAUSE_MILLIS;
+    private long lastCallId;
+    private int backoffMillis = MIN_BACKOFF_MILLIS;
     private boolean closed;
     private boolean connecting;
-    private boolean failureTold;
+    private boolean failureLogged;
     private boolean mismatchLogged;
-    private int pingsSinceAnswer;
+    private int missedPings;
 
     /** The generation that this master has last stated on the present connection. */
-    private long statedGeneration;
+    private long sentGeneration;
 
     /** True if the peer has answered on the present connection: it accepted the greeting, and with TLS the certificate. */
-    private boolean proven;
+    private boolean confirmed;
 
     private @Nullable Channel channel;
-    private @Nullable ScheduledFuture<?> pings;
-    private @Nullable ScheduledFuture<?> reconnect;
+    private @Nullable ScheduledFuture<?> pingTask;
+    private @Nullable ScheduledFuture<?> reconnectTask;
 
     /** The channel, set once greeting and handshake are done; read by any thread. */
-    private volatile @Nullable Channel ready;
+    private volatile @Nullable Channel readyChannel;
 
-    PeerLink(PeerTransport transport, Endpoint peer, EventLoop loop) {
+    PeerLink(PeerTransport transport, HostPort peer, EventLoop loop) {
         this.transport = transport;
         this.peer = peer;
         this.loop = loop;
@@ -92,21 +92,21 @@ final class PeerLink {
     void open() {
         int pingMillis = transport.settings().electionTimeoutMillis();
         loop.execute(() -> {
-            pings = loop.scheduleWithFixedDelay(this::ping, pingMillis, pingMillis, TimeUnit.MILLISECONDS);
+            pingTask = loop.scheduleWithFixedDelay(this::ping, pingMillis, pingMillis, TimeUnit.MILLISECONDS);
             connect();
         });
     }
 
     boolean isReady() {
-        Channel known = ready;
-        return known != null && known.isActive() && known.isWritable();
+        Channel current = readyChannel;
+        return current != null && current.isActive() && current.isWritable();
     }
 
     /** Completes when the peer has answered on this link, at once if it has. */
     CompletableFuture<Void> whenReady() {
         CompletableFuture<Void> future = new CompletableFuture<>();
         loop.execute(() -> {
-            if (proven) {
+            if (confirmed) {
                 future.complete(null);
             } else {
                 awaitingReady.add(future);
@@ -129,11 +129,11 @@ final class PeerLink {
     void close() {
         loop.execute(() -> {
             closed = true;
-            if (pings != null) {
-                pings.cancel(false);
+            if (pingTask != null) {
+                pingTask.cancel(false);
             }
-            if (reconnect != null) {
-                reconnect.cancel(false);
+            if (reconnectTask != null) {
+                reconnectTask.cancel(false);
             }
             if (channel != null) {
                 channel.close();
@@ -153,11 +153,11 @@ final class PeerLink {
             throw new RemotingException(request.getClass() + " is no message between masters");
         }
         Message message = (Message) request;
-        if (message.getSerializedSize() > Frame.MOST_BYTES - Frame.HEAD_BYTES) {
+        if (message.getSerializedSize() > RaftFrame.MAX_BYTES - RaftFrame.HEADER_BYTES) {
             throw new RemotingException("a message of kind " + kind + " has " + message.getSerializedSize()
-                    + " bytes (at most " + Frame.MOST_BYTES + ")");
+                    + " bytes (at most " + RaftFrame.MAX_BYTES + ")");
         }
-        Channel target = ready;
+        Channel target = readyChannel;
         if (target == null || !target.isActive()) {
             throw new ConnectionFailureException("master " + peer + " isn't connected");
         }
@@ -172,105 +172,105 @@ final class PeerLink {
     }
 
     /** Sends a request as {@link #call} does. The future fails if the peer is not connected, is late, or responds with an error. */
-    <A> CompletableFuture<A> ask(Message request, Class<A> expected, Duration timeout) {
-        CompletableFuture<A> answer = new CompletableFuture<>();
+    <A> CompletableFuture<A> request(Message request, Class<A> responseType, Duration timeout) {
+        CompletableFuture<A> response = new CompletableFuture<>();
         InvokeCallback callback = (result, failure) -> {
-            if (failure == null && expected.isInstance(result)) {
-                answer.complete(expected.cast(result));
+            if (failure == null && responseType.isInstance(result)) {
+                response.complete(responseType.cast(result));
             } else {
-                answer.completeExceptionally(
+                response.completeExceptionally(
                         failure != null ? failure : new IllegalStateException("master " + peer + ": " + result));
             }
         };
         try {
             call(request, callback, timeout.toMillis());
         } catch (RemotingException e) {
-            answer.completeExceptionally(e);
+            response.completeExceptionally(e);
         }
-        return answer;
+        return response;
     }
 
     private void send(
             Channel target, PeerMessage kind, Message message, @Nullable InvokeCallback callback, long timeoutMillis) {
-        if (target != ready) {
-            finish(callback, null, new ConnectionFailureException("the connection to master " + peer + " was lost"));
+        if (target != readyChannel) {
+            complete(callback, null, new ConnectionFailureException("the connection to master " + peer + " was lost"));
             return;
         }
-        if (message instanceof GenerationRequest stated) {
-            statedGeneration = stated.getGeneration();
-        } else if (statedGeneration != transport.generations().generation()) {
-            stateGeneration(target);
+        if (message instanceof GenerationRequest generationRequest) {
+            sentGeneration = generationRequest.getGeneration();
+        } else if (sentGeneration != transport.generations().generation()) {
+            sendGeneration(target);
         }
-        long number = ++lastCall;
+        long callId = ++lastCallId;
         ScheduledFuture<?> deadline =
-                loop.schedule(() -> expire(number, timeoutMillis), timeoutMillis, TimeUnit.MILLISECONDS);
-        calls.put(number, new Call(kind, callback, deadline));
-        target.writeAndFlush(new Frame(kind, number, message)).addListener(written -> {
+                loop.schedule(() -> expire(callId, timeoutMillis), timeoutMillis, TimeUnit.MILLISECONDS);
+        calls.put(callId, new Call(kind, callback, deadline));
+        target.writeAndFlush(new RaftFrame(kind, callId, message)).addListener(written -> {
             if (!written.isSuccess()) {
-                Call call = calls.remove(number);
+                Call call = calls.remove(callId);
                 if (call != null) {
                     call.deadline.cancel(false);
-                    finish(call.callback, null, new RemotingException("not sent to " + peer, written.cause()));
+                    complete(call.callback, null, new RemotingException("not sent to " + peer, written.cause()));
                 }
             }
         });
     }
 
-    private void expire(long number, long timeoutMillis) {
-        Call call = calls.remove(number);
+    private void expire(long callId, long timeoutMillis) {
+        Call call = calls.remove(callId);
         if (call != null) {
-            finish(
+            complete(
                     call.callback,
                     null,
                     new InvokeTimeoutException("no answer from master " + peer + " in " + timeoutMillis + " ms"));
         }
     }
 
-    private void answered(Channel from, Frame frame) {
-        pingsSinceAnswer = 0;
-        if (!proven && from == ready) {
-            proven = true;
-            pauseMillis = FIRST_PAUSE_MILLIS;
-            failureTold = false;
+    private void onResponse(Channel from, RaftFrame frame) {
+        missedPings = 0;
+        if (!confirmed && from == readyChannel) {
+            confirmed = true;
+            backoffMillis = MIN_BACKOFF_MILLIS;
+            failureLogged = false;
             mismatchLogged = false;
             LOG.info("master {} is connected", peer);
             List<CompletableFuture<Void>> waiting = List.copyOf(awaitingReady);
             awaitingReady.clear();
             waiting.forEach(future -> future.complete(null));
         }
-        if (frame.message() instanceof GenerationAnswer theirs) {
-            transport.generations().reported(peer, theirs);
+        if (frame.message() instanceof GenerationAnswer response) {
+            transport.generations().onPeerResponse(peer, response);
         }
-        Call call = calls.remove(frame.call());
+        Call call = calls.remove(frame.callId());
         if (call == null) {
             return; // it came after its deadline
         }
         call.deadline.cancel(false);
-        if (!call.kind.isAnsweredBy(frame.message())) {
+        if (!call.kind.acceptsResponse(frame.message())) {
             LOG.warn("master {} answered {} with {}; the connection is closed", peer, call.kind, frame.kind());
-            finish(call.callback, null, new RemotingException("a wrong answer from master " + peer));
+            complete(call.callback, null, new RemotingException("a wrong answer from master " + peer));
             from.close();
             return;
         }
-        finish(call.callback, frame.message(), null);
+        complete(call.callback, frame.message(), null);
     }
 
     private void ping() {
-        Channel known = ready;
-        if (known == null) {
+        Channel current = readyChannel;
+        if (current == null) {
             return;
         }
         // Counted in pings, not in time: after a pause of this process the answers are still in the socket.
-        if (pingsSinceAnswer >= UNANSWERED_PINGS) {
-            LOG.info("master {} has not answered {} pings; connecting again", peer, pingsSinceAnswer);
-            known.close();
+        if (missedPings >= MAX_MISSED_PINGS) {
+            LOG.info("master {} has not answered {} pings; connecting again", peer, missedPings);
+            current.close();
             return;
         }
-        pingsSinceAnswer++;
-        stateGeneration(known);
+        missedPings++;
+        sendGeneration(current);
     }
 
-    private void stateGeneration(Channel target) {
+    private void sendGeneration(Channel target) {
         GenerationRequest request = GenerationRequest.newBuilder()
                 .setGeneration(transport.generations().generation())
                 .build();
@@ -281,7 +281,7 @@ final class PeerLink {
         if (closed || connecting || channel != null) {
             return;
         }
-        if (transport.isCut()) {
+        if (transport.isIsolated()) {
             connectLater();
             return;
         }
@@ -297,13 +297,13 @@ final class PeerLink {
                 InetAddress address = InetAddress.getByName(peer.host());
                 loop.execute(() -> connectTo(address));
             } catch (UnknownHostException e) {
-                loop.execute(() -> failed("its name can't be resolved", e));
+                loop.execute(() -> onConnectFailure("its name can't be resolved", e));
             }
         });
     }
 
     private void connectTo(InetAddress address) {
-        transport.server().expect(address);
+        transport.server().addKnownAddress(address);
         ChannelFuture attempt = new Bootstrap()
                 .group(loop)
                 .channel(NioSocketChannel.class)
@@ -312,39 +312,42 @@ final class PeerLink {
                 .option(
                         ChannelOption.CONNECT_TIMEOUT_MILLIS,
                         transport.settings().connectTimeoutMillis())
-                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(QUEUED_BYTES / 2, QUEUED_BYTES))
+                .option(
+                        ChannelOption.WRITE_BUFFER_WATER_MARK,
+                        new WriteBufferWaterMark(MAX_QUEUED_BYTES / 2, MAX_QUEUED_BYTES))
                 .handler(new ChannelInitializer<NioSocketChannel>() {
                     @Override
-                    protected void initChannel(NioSocketChannel made) {
+                    protected void initChannel(NioSocketChannel socket) {
                         PeerTls tls = transport.settings().tls();
                         if (tls != null) {
-                            SslHandler handler = tls.client().get().newHandler(made.alloc(), peer.host(), peer.port());
-                            handler.setHandshakeTimeoutMillis(PeerTransport.HANDSHAKE_MILLIS);
-                            made.pipeline().addLast(handler);
+                            SslHandler handler =
+                                    tls.client().get().newHandler(socket.alloc(), peer.host(), peer.port());
+                            handler.setHandshakeTimeoutMillis(PeerTransport.HANDSHAKE_TIMEOUT_MILLIS);
+                            socket.pipeline().addLast(handler);
                         }
-                        made.pipeline()
-                                .addLast(FrameDecoder.ofAnswers(
+                        socket.pipeline()
+                                .addLast(RaftFrameDecoder.forResponses(
                                         transport.settings().groupId()))
-                                .addLast(FrameEncoder.INSTANCE)
-                                .addLast(new Answers(tls == null));
+                                .addLast(RaftFrameEncoder.INSTANCE)
+                                .addLast(new ResponseHandler(tls == null));
                     }
                 })
                 .connect(new InetSocketAddress(address, peer.port()));
         attempt.addListener(connected -> {
             connecting = false;
             if (!connected.isSuccess()) {
-                failed("it can't be reached", connected.cause());
-            } else if (closed || transport.isCut()) {
+                onConnectFailure("it can't be reached", connected.cause());
+            } else if (closed || transport.isIsolated()) {
                 attempt.channel().close();
             }
         });
     }
 
-    private void failed(String what, @Nullable Throwable cause) {
+    private void onConnectFailure(String reason, @Nullable Throwable cause) {
         connecting = false;
-        if (!failureTold) {
-            failureTold = true;
-            LOG.info("master {} is not connected: {} ({}); trying again", peer, what, String.valueOf(cause));
+        if (!failureLogged) {
+            failureLogged = true;
+            LOG.info("master {} is not connected: {} ({}); trying again", peer, reason, String.valueOf(cause));
         }
         connectLater();
     }
@@ -353,32 +356,32 @@ final class PeerLink {
         if (closed || loop.isShuttingDown()) {
             return;
         }
-        reconnect = loop.schedule(this::connect, pauseMillis, TimeUnit.MILLISECONDS);
-        pauseMillis = Math.min(2 * pauseMillis, LONGEST_PAUSE_MILLIS);
+        reconnectTask = loop.schedule(this::connect, backoffMillis, TimeUnit.MILLISECONDS);
+        backoffMillis = Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS);
     }
 
-    private void nowReady(Channel made) {
-        ByteBuf greeting = made.alloc().buffer();
-        byte[] text = (FrameDecoder.GREETING + transport.settings().groupId()).getBytes(StandardCharsets.UTF_8);
+    private void onReady(Channel socket) {
+        ByteBuf greeting = socket.alloc().buffer();
+        byte[] text = (RaftFrameDecoder.GREETING + transport.settings().groupId()).getBytes(StandardCharsets.UTF_8);
         greeting.writeInt(text.length).writeBytes(text);
-        made.writeAndFlush(greeting);
-        ready = made;
-        pingsSinceAnswer = 0;
+        socket.writeAndFlush(greeting);
+        readyChannel = socket;
+        missedPings = 0;
         ping();
-        transport.connected(peer);
+        transport.onPeerConnected(peer);
     }
 
-    private void lost(Channel gone) {
-        if (channel == gone) {
+    private void onDisconnect(Channel closedChannel) {
+        if (channel == closedChannel) {
             channel = null;
         }
-        if (ready == gone) {
-            ready = null;
-            if (proven) {
-                proven = false;
+        if (readyChannel == closedChannel) {
+            readyChannel = null;
+            if (confirmed) {
+                confirmed = false;
                 LOG.info("the connection to master {} ended", peer);
-            } else if (!failureTold && !closed) {
-                failureTold = true;
+            } else if (!failureLogged && !closed) {
+                failureLogged = true;
                 LOG.warn(
                         "master {} closes the connection before it answers: it is stopping, or it belongs to another cluster, or"
                                 + " it does not take this master's certificate; its own log says which",
@@ -392,48 +395,48 @@ final class PeerLink {
     }
 
     private void failCalls(String reason) {
-        List<Call> open = List.copyOf(calls.values());
+        List<Call> pending = List.copyOf(calls.values());
         calls.clear();
-        for (Call call : open) {
+        for (Call call : pending) {
             call.deadline.cancel(false);
-            finish(call.callback, null, new RemotingException("master " + peer + ": " + reason));
+            complete(call.callback, null, new RemotingException("master " + peer + ": " + reason));
         }
     }
 
     /** Runs the callback on the thread that the caller asked for: the library takes the node's lock in the callback. */
-    private void finish(@Nullable InvokeCallback callback, @Nullable Object answer, @Nullable Throwable failure) {
+    private void complete(@Nullable InvokeCallback callback, @Nullable Object response, @Nullable Throwable failure) {
         if (callback == null) {
             return;
         }
-        Runnable tell = () -> callback.complete(answer, failure);
+        Runnable completion = () -> callback.complete(response, failure);
         Executor executor = callback.executor();
         if (executor == null) {
-            tell.run();
+            completion.run();
             return;
         }
         try {
-            executor.execute(tell);
+            executor.execute(completion);
         } catch (RejectedExecutionException e) {
             LOG.debug("the node's threads are stopped or busy; an answer of master {} goes to a spare one", peer, e);
-            RpcUtils.runInThread(tell);
+            RpcUtils.runInThread(completion);
         }
     }
 
     private record Call(PeerMessage kind, @Nullable InvokeCallback callback, ScheduledFuture<?> deadline) {}
 
-    private final class Answers extends SimpleChannelInboundHandler<Frame> {
-        private final boolean plain;
+    private final class ResponseHandler extends SimpleChannelInboundHandler<RaftFrame> {
+        private final boolean plaintext;
 
-        Answers(boolean plain) {
-            super(Frame.class);
-            this.plain = plain;
+        ResponseHandler(boolean plaintext) {
+            super(RaftFrame.class);
+            this.plaintext = plaintext;
         }
 
         @Override
         public void channelActive(ChannelHandlerContext context) {
             channel = context.channel();
-            if (plain) {
-                nowReady(context.channel());
+            if (plaintext) {
+                onReady(context.channel());
             }
             context.fireChannelActive();
         }
@@ -441,12 +444,12 @@ final class PeerLink {
         @Override
         public void userEventTriggered(ChannelHandlerContext context, Object event) {
             if (event instanceof SslHandshakeCompletionEvent handshake) {
-                String problem = problem(context, handshake);
+                String problem = handshakeProblem(context, handshake);
                 if (problem == null) {
-                    nowReady(context.channel());
+                    onReady(context.channel());
                 } else {
-                    if (!failureTold) {
-                        failureTold = true;
+                    if (!failureLogged) {
+                        failureLogged = true;
                         LOG.warn("master {} is not connected: {}", peer, problem);
                     }
                     context.close();
@@ -455,7 +458,8 @@ final class PeerLink {
             context.fireUserEventTriggered(event);
         }
 
-        private @Nullable String problem(ChannelHandlerContext context, SslHandshakeCompletionEvent handshake) {
+        private @Nullable String handshakeProblem(
+                ChannelHandlerContext context, SslHandshakeCompletionEvent handshake) {
             PeerTls tls = transport.settings().tls();
             return !handshake.isSuccess() || tls == null
                     ? "the TLS handshake failed: " + handshake.cause()
@@ -464,16 +468,16 @@ final class PeerLink {
         }
 
         @Override
-        protected void channelRead0(ChannelHandlerContext context, Frame frame) {
+        protected void channelRead0(ChannelHandlerContext context, RaftFrame frame) {
             OptionalInt version = frame.repliedVersion();
             if (version.isEmpty()) {
-                answered(context.channel(), frame);
+                onResponse(context.channel(), frame);
                 return;
             }
             // Logged even after another failure: an upgraded master was unreachable first.
             if (!mismatchLogged) {
                 mismatchLogged = true;
-                failureTold = true;
+                failureLogged = true;
                 LOG.warn("{}", FormatVersion.peerMismatch("master " + peer, version.getAsInt()));
             }
             context.close();
@@ -481,13 +485,13 @@ final class PeerLink {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            lost(context.channel());
+            onDisconnect(context.channel());
             context.fireChannelInactive();
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            if (ready == context.channel()) {
+            if (readyChannel == context.channel()) {
                 LOG.warn("the connection to master {} is closed: {}", peer, cause.toString());
             }
             context.close();

@@ -4,16 +4,16 @@ import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.google.protobuf.Message;
 import java.io.IOException;
 import java.io.InputStream;
-import org.haarbiter.wire.EndpointsAnswer;
-import org.haarbiter.wire.EndpointsRequest;
-import org.haarbiter.wire.GenerationAnswer;
-import org.haarbiter.wire.GenerationRequest;
-import org.haarbiter.wire.HearingAnswer;
-import org.haarbiter.wire.HearingRequest;
-import org.haarbiter.wire.LastIndexAnswer;
-import org.haarbiter.wire.LastIndexRequest;
-import org.haarbiter.wire.ProblemsAnswer;
-import org.haarbiter.wire.ProblemsRequest;
+import org.haarbiter.common.protocol.EndpointsAnswer;
+import org.haarbiter.common.protocol.EndpointsRequest;
+import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.GenerationRequest;
+import org.haarbiter.common.protocol.HearingAnswer;
+import org.haarbiter.common.protocol.HearingRequest;
+import org.haarbiter.common.protocol.LastIndexAnswer;
+import org.haarbiter.common.protocol.LastIndexRequest;
+import org.haarbiter.common.protocol.ProblemsAnswer;
+import org.haarbiter.common.protocol.ProblemsRequest;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,7 +47,7 @@ enum PeerMessage {
     LAST_INDEX_ANSWER(75, LastIndexAnswer.getDefaultInstance(), null),
     GENERATION_ANSWER(76, GenerationAnswer.getDefaultInstance(), null);
 
-    private static final int FIRST_ANSWER = 65;
+    private static final int FIRST_RESPONSE = 65;
     private static final @Nullable PeerMessage[] BY_NUMBER = new PeerMessage[128];
 
     static {
@@ -58,16 +58,16 @@ enum PeerMessage {
 
     private final int number;
     private final Message prototype;
-    private final @Nullable Class<? extends Message> answer;
+    private final @Nullable Class<? extends Message> responseType;
 
-    PeerMessage(int number, Message prototype, @Nullable Class<? extends Message> answer) {
+    PeerMessage(int number, Message prototype, @Nullable Class<? extends Message> responseType) {
         this.number = number;
         this.prototype = prototype;
-        this.answer = answer;
+        this.responseType = responseType;
     }
 
     /** The kind with this number; null when there is none. */
-    static @Nullable PeerMessage numbered(int number) {
+    static @Nullable PeerMessage fromNumber(int number) {
         return number >= 0 && number < BY_NUMBER.length ? BY_NUMBER[number] : null;
     }
 
@@ -82,7 +82,7 @@ enum PeerMessage {
     }
 
     /** The request kind of a class name; null when requests of that class are not taken. */
-    static @Nullable PeerMessage requestNamed(String className) {
+    static @Nullable PeerMessage requestForClass(String className) {
         for (PeerMessage kind : values()) {
             if (kind.isRequest() && kind.prototype.getClass().getName().equals(className)) {
                 return kind;
@@ -96,12 +96,13 @@ enum PeerMessage {
     }
 
     boolean isRequest() {
-        return number < FIRST_ANSWER;
+        return number < FIRST_RESPONSE;
     }
 
     /** True when {@code message} may answer a request of this kind: its own answer, or an error. */
-    boolean isAnsweredBy(Message message) {
-        return message instanceof RpcRequests.ErrorResponse || (answer != null && answer.isInstance(message));
+    boolean acceptsResponse(Message message) {
+        return message instanceof RpcRequests.ErrorResponse
+                || (responseType != null && responseType.isInstance(message));
     }
 
     /** An empty message of this kind. */

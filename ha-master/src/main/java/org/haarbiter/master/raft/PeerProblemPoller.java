@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Function;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -17,19 +17,19 @@ public final class PeerProblemPoller {
     private static final Duration INTERVAL = Duration.ofSeconds(2);
 
     private final JraftNode node;
-    private final Function<Endpoint, String> names;
-    private final Map<Endpoint, List<Problem>> reported = new ConcurrentSkipListMap<>();
+    private final Function<HostPort, String> nameOf;
+    private final Map<HostPort, List<Problem>> problemsByPeer = new ConcurrentSkipListMap<>();
     private boolean polled;
     private long polledNanos;
 
     /**
      * Creates a poller that knows no problems yet.
      *
-     * @param names gives the name of the master at a Raft address
+     * @param nameOf gives the name of the master at a Raft address
      */
-    public PeerProblemPoller(JraftNode node, Function<Endpoint, String> names) {
+    public PeerProblemPoller(JraftNode node, Function<HostPort, String> nameOf) {
         this.node = node;
-        this.names = names;
+        this.nameOf = nameOf;
     }
 
     /** Queries every connected master, unless that was done in the last two seconds. For one thread. */
@@ -39,12 +39,12 @@ public final class PeerProblemPoller {
         }
         polled = true;
         polledNanos = nowNanos;
-        List<Endpoint> peers = node.connectedPeers();
-        reported.keySet().retainAll(peers);
-        for (Endpoint peer : peers) {
-            var unused = node.askProblems(peer, INTERVAL).whenComplete((problems, failure) -> {
+        List<HostPort> peers = node.connectedPeers();
+        problemsByPeer.keySet().retainAll(peers);
+        for (HostPort peer : peers) {
+            var unused = node.requestProblems(peer, INTERVAL).whenComplete((problems, failure) -> {
                 if (failure == null) {
-                    reported.put(peer, problems);
+                    problemsByPeer.put(peer, problems);
                 } else {
                     LOG.debug(
                             "master {} did not report its problems; its last report stays: {}",
@@ -58,7 +58,8 @@ public final class PeerProblemPoller {
     /** The last reported problems of the connected masters, each with its master's name as the subject. Any thread. */
     public List<Problem> problems() {
         List<Problem> all = new ArrayList<>();
-        reported.forEach((peer, problems) -> problems.forEach(problem -> all.add(problem.about(names.apply(peer)))));
+        problemsByPeer.forEach(
+                (peer, problems) -> problems.forEach(problem -> all.add(problem.withSubject(nameOf.apply(peer)))));
         return all;
     }
 }

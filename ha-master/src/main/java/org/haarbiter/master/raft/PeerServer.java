@@ -38,11 +38,11 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongPredicate;
-import org.haarbiter.link.Entrance;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.wire.FormatVersion;
-import org.haarbiter.wire.GenerationRequest;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.protocol.GenerationRequest;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.transport.TlsAcceptor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,19 +53,19 @@ final class PeerServer implements RpcServer {
     private static final Logger LOG = LoggerFactory.getLogger(PeerServer.class);
 
     /** The most connections in all. A cluster has at most a few masters; further connections come from strangers. */
-    private static final int MOST_CONNECTIONS = 64;
+    private static final int MAX_CONNECTIONS = 64;
 
     /** The most connections from one address, so that one stranger can't keep the other masters out. */
-    private static final int MOST_OF_ADDRESS = 16;
+    private static final int MAX_PER_ADDRESS = 16;
 
-    private static final int QUEUED_APPENDS = 4096;
+    private static final int MAX_QUEUED_APPENDS = 4096;
 
     private final RaftSettings settings;
     private final EventLoopGroup group;
     private final ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
     private final Map<PeerMessage, RpcProcessor<Object>> processors = new EnumMap<>(PeerMessage.class);
     private final List<ConnectionClosedEventListener> closeListeners = new CopyOnWriteArrayList<>();
-    private final Entrance entrance;
+    private final TlsAcceptor acceptor;
     private final GenerationGuard generations;
 
     /**
@@ -73,24 +73,25 @@ final class PeerServer implements RpcServer {
      * peers, waits up to 15 s for that thread when a connection ends, with a lock that the thread may need: no follower
      * can be told of a new leader in that time.
      */
-    private final ThreadPoolExecutor appends = new ThreadPoolExecutor(
+    private final ThreadPoolExecutor appendExecutor = new ThreadPoolExecutor(
             1,
             1,
             0,
             TimeUnit.SECONDS,
-            new ArrayBlockingQueue<>(QUEUED_APPENDS),
+            new ArrayBlockingQueue<>(MAX_QUEUED_APPENDS),
             new DefaultThreadFactory("raft-append-in", true));
 
-    private final LeaderGaps gaps = new LeaderGaps();
+    private final LeaderContactMonitor leaderContact = new LeaderContactMonitor();
     private volatile LongPredicate voteFilter = lastLogIndex -> true;
-    private volatile boolean refusing;
-    private volatile @Nullable Channel listening;
+    private volatile boolean rejecting;
+    private volatile @Nullable Channel serverChannel;
 
     PeerServer(RaftSettings settings, EventLoopGroup group, GenerationGuard generations) {
         this.generations = generations;
         this.settings = settings;
         this.group = group;
-        this.entrance = new Entrance("raft", MOST_CONNECTIONS, MOST_OF_ADDRESS, settings.tls() != null, Ticker.SYSTEM);
+        this.acceptor =
+                new TlsAcceptor("raft", MAX_CONNECTIONS, MAX_PER_ADDRESS, settings.tls() != null, Ticker.SYSTEM);
     }
 
     /**
@@ -114,7 +115,7 @@ final class PeerServer implements RpcServer {
                             + "set TLS keys, or use a loopback address",
                     settings.self());
         }
-        ServerBootstrap bootstrap = entrance.before(group, this::accept)
+        ServerBootstrap bootstrap = acceptor.newBootstrap(group, this::accept)
                 .childOption(ChannelOption.TCP_NODELAY, true)
                 .childOption(ChannelOption.SO_KEEPALIVE, true);
         ChannelFuture bound = bootstrap
@@ -122,40 +123,40 @@ final class PeerServer implements RpcServer {
                 .awaitUninterruptibly();
         if (!bound.isSuccess()) {
             Throwable cause = bound.cause();
-            String why = cause instanceof BindException
+            String reason = cause instanceof BindException
                     ? "another process has it, or it is no address of this machine"
                     : String.valueOf(cause);
             throw new RaftStartException(
-                    "this master's address " + settings.self() + " can't be listened on: " + why
+                    "this master's address " + settings.self() + " can't be listened on: " + reason
                             + "; stop the other process or correct the address",
                     cause);
         }
-        listening = bound.channel();
+        serverChannel = bound.channel();
     }
 
-    private void accept(SocketChannel made) {
-        if (refusing) {
-            made.close();
+    private void accept(SocketChannel socket) {
+        if (rejecting) {
+            socket.close();
             return;
         }
-        connections.add(made);
+        connections.add(socket);
         PeerTls tls = settings.tls();
         if (tls != null) {
-            SslHandler handler = tls.server().get().newHandler(made.alloc(), entrance.handshakes(made));
+            SslHandler handler = tls.server().get().newHandler(socket.alloc(), acceptor.handshakeExecutor(socket));
             handler.engine().setNeedClientAuth(true);
-            entrance.encrypt(made, handler, PeerTransport.HANDSHAKE_MILLIS);
+            acceptor.addTls(socket, handler, PeerTransport.HANDSHAKE_TIMEOUT_MILLIS);
         }
-        FrameDecoder decoder = FrameDecoder.ofRequests(settings.groupId());
-        made.pipeline().addLast(decoder).addLast(FrameEncoder.INSTANCE).addLast(new Requests(made));
-        made.eventLoop()
+        RaftFrameDecoder decoder = RaftFrameDecoder.forRequests(settings.groupId());
+        socket.pipeline().addLast(decoder).addLast(RaftFrameEncoder.INSTANCE).addLast(new RequestHandler(socket));
+        socket.eventLoop()
                 .schedule(
                         () -> {
-                            if (!decoder.greeted() && made.isActive()) {
-                                warn(made, "it sent no greeting");
-                                made.close();
+                            if (!decoder.greeted() && socket.isActive()) {
+                                logRejection(socket, "it sent no greeting");
+                                socket.close();
                             }
                         },
-                        PeerTransport.HANDSHAKE_MILLIS,
+                        PeerTransport.HANDSHAKE_TIMEOUT_MILLIS,
                         TimeUnit.MILLISECONDS);
     }
 
@@ -165,18 +166,18 @@ final class PeerServer implements RpcServer {
     }
 
     /** The gaps between the leader's messages. */
-    LeaderGaps gaps() {
-        return gaps;
+    LeaderContactMonitor leaderContact() {
+        return leaderContact;
     }
 
     /** The port's limits, with its refusals, for metrics. */
-    PortLimits limits() {
-        return entrance.limits();
+    ConnectionLimits limits() {
+        return acceptor.limits();
     }
 
     /** Marks this address as another master's, so that strangers elsewhere can't keep that master from connecting. */
-    void expect(InetAddress address) {
-        entrance.know(address);
+    void addKnownAddress(InetAddress address) {
+        acceptor.addKnownAddress(address);
     }
 
     private static String host(Channel channel) {
@@ -185,18 +186,18 @@ final class PeerServer implements RpcServer {
                 : "";
     }
 
-    private void warn(Channel from, String reason) {
-        entrance.limits()
-                .refused(
-                        PortLimits.Reason.PROTOCOL,
+    private void logRejection(Channel from, String reason) {
+        acceptor.limits()
+                .recordRejection(
+                        ConnectionLimits.Reason.PROTOCOL,
                         host(from),
                         "a connection from " + from.remoteAddress() + " is closed: " + reason,
                         System.nanoTime());
     }
 
-    void refuseAll(boolean refuse) {
-        refusing = refuse;
-        if (refuse) {
+    void setRejecting(boolean reject) {
+        rejecting = reject;
+        if (reject) {
             connections.close();
         }
     }
@@ -204,7 +205,7 @@ final class PeerServer implements RpcServer {
     @Override
     @SuppressWarnings("unchecked") // a processor gets only messages of the class it named
     public void registerProcessor(RpcProcessor<?> processor) {
-        PeerMessage kind = PeerMessage.requestNamed(processor.interest());
+        PeerMessage kind = PeerMessage.requestForClass(processor.interest());
         if (kind != null) {
             processors.put(kind, (RpcProcessor<Object>) processor);
         }
@@ -216,19 +217,19 @@ final class PeerServer implements RpcServer {
     }
 
     @Override
-    public boolean init(Void nothing) {
+    public boolean init(Void unused) {
         return isStarted();
     }
 
     @Override
     public void shutdown() {
-        Channel known = listening;
-        if (known != null) {
-            known.close().awaitUninterruptibly();
+        Channel current = serverChannel;
+        if (current != null) {
+            current.close().awaitUninterruptibly();
         }
-        refuseAll(true);
-        appends.shutdown();
-        entrance.close();
+        setRejecting(true);
+        appendExecutor.shutdown();
+        acceptor.close();
     }
 
     @Override
@@ -238,19 +239,19 @@ final class PeerServer implements RpcServer {
 
     @Override
     public boolean isStarted() {
-        Channel known = listening;
-        return known != null && known.isActive();
+        Channel current = serverChannel;
+        return current != null && current.isActive();
     }
 
     /** One accepted connection. */
-    private final class Requests extends SimpleChannelInboundHandler<Frame> implements Connection {
+    private final class RequestHandler extends SimpleChannelInboundHandler<RaftFrame> implements Connection {
         private final Channel channel;
         private final ConcurrentMap<String, Object> attributes = new ConcurrentHashMap<>();
-        private boolean refused;
+        private boolean rejected;
         private long peerGeneration;
 
-        Requests(Channel channel) {
-            super(Frame.class);
+        RequestHandler(Channel channel) {
+            super(RaftFrame.class);
             this.channel = channel;
         }
 
@@ -261,31 +262,31 @@ final class PeerServer implements RpcServer {
                 String problem = tls.problem(
                         context.pipeline().get(SslHandler.class).engine().getSession(), channel);
                 if (problem != null) {
-                    refused = true;
-                    warn(channel, problem);
+                    rejected = true;
+                    logRejection(channel, problem);
                     context.close();
                 } else {
-                    entrance.proved(channel);
+                    acceptor.onAuthenticated(channel);
                 }
             }
             context.fireUserEventTriggered(event);
         }
 
         @Override
-        protected void channelRead0(ChannelHandlerContext context, Frame frame) throws IOException {
-            if (refused) {
+        protected void channelRead0(ChannelHandlerContext context, RaftFrame frame) throws IOException {
+            if (rejected) {
                 // What came in with the end of the handshake.
                 return;
             }
-            Call call = new Call(this, frame.call());
-            if (frame.message() instanceof GenerationRequest stated) {
-                peerGeneration = stated.getGeneration();
-                call.sendResponse(generations.answer());
+            Call call = new Call(this, frame.callId());
+            if (frame.message() instanceof GenerationRequest generationRequest) {
+                peerGeneration = generationRequest.getGeneration();
+                call.sendResponse(generations.response());
                 return;
             }
             RpcProcessor<Object> processor = processors.get(frame.kind());
             if (processor == null) {
-                warn(channel, "it sent " + frame.kind());
+                logRejection(channel, "it sent " + frame.kind());
                 context.close();
                 return;
             }
@@ -307,11 +308,11 @@ final class PeerServer implements RpcServer {
                 return;
             }
             try {
-                Executor executor = frame.kind() == PeerMessage.APPEND ? appends : processor.executor();
+                Executor executor = frame.kind() == PeerMessage.APPEND ? appendExecutor : processor.executor();
                 executor.execute(() -> {
                     if (frame.message() instanceof RpcRequests.AppendEntriesRequest append) {
                         // Here, not where it came in: what has to wait for this node's own threads is late as well.
-                        gaps.heard(append.getTerm(), System.nanoTime());
+                        leaderContact.recordContact(append.getTerm(), System.nanoTime());
                     }
                     processor.handleRequest(call, frame.message());
                 });
@@ -327,9 +328,9 @@ final class PeerServer implements RpcServer {
 
         @Override
         public void channelInactive(ChannelHandlerContext context) {
-            if (!appends.isShutdown()) {
+            if (!appendExecutor.isShutdown()) {
                 // The library may wait in here, and this thread serves every connection.
-                appends.execute(() -> closeListeners.forEach(
+                appendExecutor.execute(() -> closeListeners.forEach(
                         listener -> listener.onClosed(String.valueOf(channel.remoteAddress()), this)));
             }
             context.fireChannelInactive();
@@ -337,14 +338,14 @@ final class PeerServer implements RpcServer {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            if (cause instanceof FrameDecoder.VersionMismatchException) {
-                warn(channel, String.valueOf(cause.getMessage()));
+            if (cause instanceof RaftFrameDecoder.VersionMismatchException) {
+                logRejection(channel, String.valueOf(cause.getMessage()));
                 // Closing now could discard the reply, so the other master or the greeting timeout closes.
-                channel.writeAndFlush(Frame.versionReply(FormatVersion.CURRENT));
+                channel.writeAndFlush(RaftFrame.versionReply(FormatVersion.CURRENT));
                 return;
             }
             Throwable reason = cause.getCause() == null ? cause : cause.getCause();
-            warn(channel, reason.toString());
+            logRejection(channel, reason.toString());
             context.close();
         }
 
@@ -370,15 +371,15 @@ final class PeerServer implements RpcServer {
     }
 
     /** One request that awaits its answer. */
-    private record Call(Requests connection, long number) implements RpcContext {
+    private record Call(RequestHandler connection, long callId) implements RpcContext {
 
         @Override
-        public void sendResponse(Object answer) {
-            PeerMessage kind = PeerMessage.of(answer);
+        public void sendResponse(Object response) {
+            PeerMessage kind = PeerMessage.of(response);
             if (kind == null || kind.isRequest()) {
-                throw new IllegalArgumentException(answer.getClass() + " is no answer between masters");
+                throw new IllegalArgumentException(response.getClass() + " is no answer between masters");
             }
-            connection.channel.writeAndFlush(new Frame(kind, number, (Message) answer));
+            connection.channel.writeAndFlush(new RaftFrame(kind, callId, (Message) response));
         }
 
         @Override

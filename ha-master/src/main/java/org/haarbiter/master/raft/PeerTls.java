@@ -5,9 +5,9 @@ import io.netty.handler.ssl.SslContext;
 import java.util.function.BiPredicate;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
-import org.haarbiter.link.CertificateNames;
-import org.haarbiter.link.PeerCheck;
-import org.haarbiter.link.Tls;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,24 +15,24 @@ import org.jspecify.annotations.Nullable;
  *
  * @param server the context for inbound connections
  * @param client the context for outbound connections
- * @param check tests whether the other end is a master
- * @param guard closes a connection whose certificate is no longer accepted, and says whether the certificate is accepted now
+ * @param verifier tests whether the other end is a master
+ * @param revocationGuard closes a connection whose certificate is no longer accepted, and says whether the certificate is accepted now
  */
 public record PeerTls(
         Supplier<SslContext> server,
         Supplier<SslContext> client,
-        PeerCheck check,
-        BiPredicate<SSLSession, Channel> guard) {
+        PeerVerifier verifier,
+        BiPredicate<SSLSession, Channel> revocationGuard) {
 
     /** Mutual TLS with these keys; the other end's certificate must name a master. */
-    public static PeerTls of(Tls tls) {
-        return new PeerTls(tls::server, tls::client, tls.anyMaster(), tls::guard);
+    public static PeerTls of(TlsContext tls) {
+        return new PeerTls(tls::server, tls::client, tls.anyMaster(), tls::track);
     }
 
     /** The reason to refuse the other end of a new connection; null if there is none. */
     @Nullable
     String problem(SSLSession session, Channel channel) {
-        String problem = check.problem(CertificateNames.of(session));
-        return problem == null && !guard.test(session, channel) ? "its certificate is refused" : problem;
+        String problem = verifier.verify(CertificateNames.of(session));
+        return problem == null && !revocationGuard.test(session, channel) ? "its certificate is refused" : problem;
     }
 }

@@ -19,7 +19,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,18 +33,18 @@ import org.slf4j.LoggerFactory;
 final class PeerTransport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerTransport.class);
 
-    static final int HANDSHAKE_MILLIS = 3000;
+    static final int HANDSHAKE_TIMEOUT_MILLIS = 3000;
     private static final int QUIET_MILLIS = 0;
-    private static final int CLOSE_MILLIS = 2000;
+    private static final int CLOSE_TIMEOUT_MILLIS = 2000;
 
     private final RaftSettings settings;
     private final MultiThreadIoEventLoopGroup group;
-    private final ExecutorService slowCalls;
+    private final ExecutorService blockingExecutor;
     private final PeerServer server;
     private final GenerationGuard generations;
-    private final Map<Endpoint, PeerLink> links = new ConcurrentHashMap<>();
+    private final Map<HostPort, PeerLink> links = new ConcurrentHashMap<>();
     private final List<ReplicatorGroup> replicators = new CopyOnWriteArrayList<>();
-    private volatile boolean cut;
+    private volatile boolean isolated;
 
     /** Creates a transport for a process without a log. */
     PeerTransport(RaftSettings settings) {
@@ -56,7 +56,7 @@ final class PeerTransport implements AutoCloseable {
         this.generations = generations;
         this.group = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory("raft-net", true), NioIoHandler.newFactory());
-        this.slowCalls = Executors.newSingleThreadExecutor(new DefaultThreadFactory("raft-net-slow", true));
+        this.blockingExecutor = Executors.newSingleThreadExecutor(new DefaultThreadFactory("raft-net-slow", true));
         this.server = new PeerServer(settings, group, generations);
     }
 
@@ -73,14 +73,14 @@ final class PeerTransport implements AutoCloseable {
     }
 
     /** Keeps exactly these peers connected from here on. */
-    void keep(Collection<Endpoint> peers) {
-        Set<Endpoint> wanted = Set.copyOf(peers);
+    void setPeers(Collection<HostPort> peers) {
+        Set<HostPort> desired = Set.copyOf(peers);
         links.forEach((peer, link) -> {
-            if (!wanted.contains(peer) && links.remove(peer, link)) {
+            if (!desired.contains(peer) && links.remove(peer, link)) {
                 link.close();
             }
         });
-        for (Endpoint peer : peers) {
+        for (HostPort peer : peers) {
             if (!peer.equals(settings.self())) {
                 link(peer);
             }
@@ -88,7 +88,7 @@ final class PeerTransport implements AutoCloseable {
     }
 
     /** The link to a peer, made now if there was none. */
-    PeerLink link(Endpoint peer) {
+    PeerLink link(HostPort peer) {
         return links.computeIfAbsent(peer, key -> {
             PeerLink link = new PeerLink(this, key, loop());
             link.open();
@@ -97,40 +97,40 @@ final class PeerTransport implements AutoCloseable {
     }
 
     PeerLink link(com.alipay.sofa.jraft.util.Endpoint peer) {
-        return link(ours(peer));
+        return link(toHostPort(peer));
     }
 
     boolean isConnected(com.alipay.sofa.jraft.util.Endpoint peer) {
-        PeerLink link = links.get(ours(peer));
+        PeerLink link = links.get(toHostPort(peer));
         return link != null && link.isReady();
     }
 
-    List<Endpoint> connectedPeers() {
+    List<HostPort> connectedPeers() {
         return links.entrySet().stream()
                 .filter(link -> link.getValue().isReady())
                 .map(Map.Entry::getKey)
                 .toList();
     }
 
-    void onConnected(ReplicatorGroup group) {
+    void addReplicatorGroup(ReplicatorGroup group) {
         replicators.add(group);
     }
 
     /** Wakes the replication to a peer that came back, on a thread that may wait for the node's lock. */
-    void connected(Endpoint peer) {
+    void onPeerConnected(HostPort peer) {
         PeerId id = peerId(peer);
         for (ReplicatorGroup group : replicators) {
-            slowly(() -> group.checkReplicator(id, true));
+            runBlocking(() -> group.checkReplicator(id, true));
         }
     }
 
     void resolve(Runnable lookup) {
-        slowly(lookup);
+        runBlocking(lookup);
     }
 
-    private void slowly(Runnable work) {
+    private void runBlocking(Runnable task) {
         try {
-            slowCalls.execute(work);
+            blockingExecutor.execute(task);
         } catch (RejectedExecutionException e) {
             LOG.debug("the transport of {} is closed", settings.self(), e);
         }
@@ -141,28 +141,28 @@ final class PeerTransport implements AutoCloseable {
     }
 
     /** For fault tests: ends all connections and refuses new ones, as a cut cable would, until {@link #heal}. */
-    void cut() {
-        cut = true;
-        server.refuseAll(true);
+    void isolate() {
+        isolated = true;
+        server.setRejecting(true);
         links.values().forEach(link -> link.drop("cut"));
     }
 
     void heal() {
-        cut = false;
-        server.refuseAll(false);
+        isolated = false;
+        server.setRejecting(false);
     }
 
-    boolean isCut() {
-        return cut;
+    boolean isIsolated() {
+        return isolated;
     }
 
     @Override
     public void close() {
         links.values().forEach(PeerLink::close);
         server.shutdown();
-        slowCalls.shutdownNow();
-        group.shutdownGracefully(QUIET_MILLIS, CLOSE_MILLIS, TimeUnit.MILLISECONDS)
-                .awaitUninterruptibly(CLOSE_MILLIS);
+        blockingExecutor.shutdownNow();
+        group.shutdownGracefully(QUIET_MILLIS, CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
+                .awaitUninterruptibly(CLOSE_TIMEOUT_MILLIS);
     }
 
     /** The address written as a literal; null when it is a name. */
@@ -178,14 +178,14 @@ final class PeerTransport implements AutoCloseable {
         }
     }
 
-    static PeerId peerId(Endpoint endpoint) {
+    static PeerId peerId(HostPort endpoint) {
         String host = endpoint.host().indexOf(':') >= 0 ? "[" + endpoint.host() + "]" : endpoint.host();
         return new PeerId(host, endpoint.port());
     }
 
-    static Endpoint ours(com.alipay.sofa.jraft.util.Endpoint endpoint) {
+    static HostPort toHostPort(com.alipay.sofa.jraft.util.Endpoint endpoint) {
         String host = endpoint.getIp();
         boolean bracketed = host.startsWith("[") && host.endsWith("]");
-        return new Endpoint(bracketed ? host.substring(1, host.length() - 1) : host, endpoint.getPort());
+        return new HostPort(bracketed ? host.substring(1, host.length() - 1) : host, endpoint.getPort());
     }
 }

@@ -5,17 +5,17 @@ import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.error.RaftError;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /** One proposed entry that awaits its fate. */
 final class Proposal implements Closure {
     private final long expectedTerm;
-    private final Supplier<@Nullable Endpoint> leader;
+    private final Supplier<@Nullable HostPort> leader;
     private final CompletableFuture<Long> result = new CompletableFuture<>();
     private volatile long index = -1;
 
-    Proposal(long expectedTerm, Supplier<@Nullable Endpoint> leader) {
+    Proposal(long expectedTerm, Supplier<@Nullable HostPort> leader) {
         this.expectedTerm = expectedTerm;
         this.leader = leader;
     }
@@ -24,8 +24,8 @@ final class Proposal implements Closure {
         return result;
     }
 
-    void applied(long atIndex) {
-        index = atIndex;
+    void onApplied(long appliedIndex) {
+        index = appliedIndex;
     }
 
     @Override
@@ -47,11 +47,11 @@ final class Proposal implements Closure {
      * for an entry it sent out before it was deposed. Only the messages differ. A message that is not known here counts as "unknown".
      */
     private static boolean neverAppended(Status status) {
-        String words = String.valueOf(status.getErrorMsg());
+        String message = String.valueOf(status.getErrorMsg());
         if (status.getRaftError() == RaftError.EPERM) {
-            return words.equals("Is not leader.") || words.startsWith("expected_term=");
+            return message.equals("Is not leader.") || message.startsWith("expected_term=");
         }
-        return (status.getRaftError() == RaftError.EBUSY && words.equals("Is transferring leadership."))
+        return (status.getRaftError() == RaftError.EBUSY && message.equals("Is transferring leadership."))
                 || status.getRaftError() == RaftError.ENODESHUTDOWN;
     }
 }

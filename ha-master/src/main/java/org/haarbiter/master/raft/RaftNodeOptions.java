@@ -7,7 +7,7 @@ import com.alipay.sofa.jraft.option.NodeOptions;
  * makes.
  */
 final class RaftNodeOptions extends NodeOptions {
-    private static final int LATE_ANSWERS = 3;
+    private static final int LEADER_LEASE_FACTOR = 3;
 
     private final PeerTransport transport;
 
@@ -22,7 +22,7 @@ final class RaftNodeOptions extends NodeOptions {
      */
     @Override
     public int getLeaderLeaseTimeoutMs() {
-        return LATE_ANSWERS * super.getElectionTimeoutMs();
+        return LEADER_LEASE_FACTOR * super.getElectionTimeoutMs();
     }
 
     PeerTransport transport() {

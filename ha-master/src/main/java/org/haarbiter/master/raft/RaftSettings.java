@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.regex.Pattern;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 public record RaftSettings(
         String clusterId,
-        Endpoint self,
-        List<Endpoint> initialMembers,
+        HostPort self,
+        List<HostPort> initialMembers,
         Path dataDirectory,
         int electionTimeoutMillis,
         int maxElectionDelayMillis,
@@ -43,29 +43,29 @@ public record RaftSettings(
     /** Checks everything; throws {@link IllegalArgumentException} with all mistakes, one a line. */
     public RaftSettings {
         initialMembers = List.copyOf(initialMembers);
-        List<String> mistakes = new ArrayList<>();
+        List<String> errors = new ArrayList<>();
         if (!CLUSTER_ID.matcher(clusterId).matches()) {
-            mistakes.add("cluster id: '" + clusterId + "' (must be 1 to 64 letters, digits, - or _)");
+            errors.add("cluster id: '" + clusterId + "' (must be 1 to 64 letters, digits, - or _)");
         }
         if (!initialMembers.isEmpty() && !initialMembers.contains(self)) {
-            mistakes.add("initial members: " + initialMembers + " (must contain this node, " + self
+            errors.add("initial members: " + initialMembers + " (must contain this node, " + self
                     + ", or be empty for a node that waits to be added)");
         }
         if (new HashSet<>(initialMembers).size() != initialMembers.size()) {
-            mistakes.add("initial members: " + initialMembers + " (each may be named once)");
+            errors.add("initial members: " + initialMembers + " (each may be named once)");
         }
-        checkRange(mistakes, "election-timeout-millis", electionTimeoutMillis, 300, 60_000);
-        checkRange(mistakes, "max-election-delay-millis", maxElectionDelayMillis, 100, 60_000);
-        checkRange(mistakes, "connect-timeout-millis", connectTimeoutMillis, 10, 10_000);
-        checkRange(mistakes, "snapshot-interval-seconds", snapshotIntervalSeconds, 1, 86_400);
-        checkRange(mistakes, "snapshot-every-entries", snapshotEveryEntries, 1, 1_000_000);
-        if (!mistakes.isEmpty()) {
-            throw new IllegalArgumentException(String.join("\n", mistakes));
+        checkRange(errors, "election-timeout-millis", electionTimeoutMillis, 300, 60_000);
+        checkRange(errors, "max-election-delay-millis", maxElectionDelayMillis, 100, 60_000);
+        checkRange(errors, "connect-timeout-millis", connectTimeoutMillis, 10, 10_000);
+        checkRange(errors, "snapshot-interval-seconds", snapshotIntervalSeconds, 1, 86_400);
+        checkRange(errors, "snapshot-every-entries", snapshotEveryEntries, 1, 1_000_000);
+        if (!errors.isEmpty()) {
+            throw new IllegalArgumentException(String.join("\n", errors));
         }
     }
 
     /** The normal profile in plain text: election timeout 500 ms, delay 300 ms, a snapshot each 10 minutes or 1,000 entries. */
-    public static RaftSettings of(String clusterId, Endpoint self, List<Endpoint> initialMembers, Path dataDirectory) {
+    public static RaftSettings of(String clusterId, HostPort self, List<HostPort> initialMembers, Path dataDirectory) {
         return new RaftSettings(clusterId, self, initialMembers, dataDirectory, 500, 300, 50, 600, 1000, null);
     }
 
@@ -114,7 +114,7 @@ public record RaftSettings(
     }
 
     /** A copy of these settings with mutual TLS. */
-    public RaftSettings withTls(PeerTls mutual) {
+    public RaftSettings withTls(PeerTls peerTls) {
         return new RaftSettings(
                 clusterId,
                 self,
@@ -125,7 +125,7 @@ public record RaftSettings(
                 connectTimeoutMillis,
                 snapshotIntervalSeconds,
                 snapshotEveryEntries,
-                mutual);
+                peerTls);
     }
 
     /** The cluster id in the form the Raft library wants: it must begin with a letter. */
@@ -133,9 +133,9 @@ public record RaftSettings(
         return "ha-" + clusterId;
     }
 
-    private static void checkRange(List<String> mistakes, String name, int value, int least, int most) {
-        if (value < least || value > most) {
-            mistakes.add(name + ": " + value + " (must be " + least + " to " + most + ")");
+    private static void checkRange(List<String> errors, String name, int value, int min, int max) {
+        if (value < min || value > max) {
+            errors.add(name + ": " + value + " (must be " + min + " to " + max + ")");
         }
     }
 }

@@ -7,7 +7,7 @@ public final class RaftStartException extends Exception {
     private static final long serialVersionUID = 1L;
 
     /** Creates the exception from the sentence and its cause, if there is a cause. */
-    public RaftStartException(String sentence, @Nullable Throwable cause) {
-        super(sentence, cause);
+    public RaftStartException(String message, @Nullable Throwable cause) {
+        super(message, cause);
     }
 }

@@ -2,7 +2,7 @@ package org.haarbiter.master.raft;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /** A node of the Raft group, as the rest of the master sees it. Thread-safe; no call blocks. */
@@ -35,19 +35,19 @@ public interface ReplicatedLog extends AutoCloseable {
 
     /** The leader as this node knows it; null while there is none. */
     @Nullable
-    Endpoint leader();
+    HostPort leader();
 
     /** The voting members. */
-    List<Endpoint> members();
+    List<HostPort> members();
 
     /** Adds a voting member that is already running with an empty log in join mode; completes when committed. */
-    CompletableFuture<Void> addMember(Endpoint member);
+    CompletableFuture<Void> addMember(HostPort member);
 
     /** Removes a voting member, which may be this node; completes when committed. */
-    CompletableFuture<Void> removeMember(Endpoint member);
+    CompletableFuture<Void> removeMember(HostPort member);
 
     /** Hands leadership to another member; completes when this node has stepped down in its favour. */
-    CompletableFuture<Void> transferLeadership(Endpoint member);
+    CompletableFuture<Void> transferLeadership(HostPort member);
 
     /** Leaves the group's traffic in an orderly way; the log stays on disk. */
     @Override

@@ -7,27 +7,27 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
-import org.haarbiter.wire.FormatVersion;
+import org.haarbiter.common.protocol.FormatVersion;
 
 /** The one file of a snapshot: a mark, the format version, the state's checksum and length, the state's bytes. */
 final class SnapshotFile {
     static final String NAME = "state";
 
-    private static final int MARK = 0x4841534e; // "HASN"
-    private static final int HEAD_BYTES = 4 * Integer.BYTES;
+    private static final int MAGIC = 0x4841534e; // "HASN"
+    private static final int HEADER_BYTES = 4 * Integer.BYTES;
 
     private SnapshotFile() {}
 
     /** Writes and syncs the file. */
     static void write(Path file, byte[] state) throws IOException {
-        ByteBuffer head = ByteBuffer.allocate(HEAD_BYTES);
-        head.putInt(MARK)
+        ByteBuffer header = ByteBuffer.allocate(HEADER_BYTES);
+        header.putInt(MAGIC)
                 .putInt(FormatVersion.CURRENT)
                 .putInt(checksum(state))
                 .putInt(state.length)
                 .flip();
         try (FileChannel channel = FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
-            ByteBuffer[] parts = {head, ByteBuffer.wrap(state)};
+            ByteBuffer[] parts = {header, ByteBuffer.wrap(state)};
             while (parts[1].hasRemaining() || parts[0].hasRemaining()) {
                 channel.write(parts);
             }
@@ -41,13 +41,13 @@ final class SnapshotFile {
      * @throws IOException also when the file is damaged, or has another format version
      */
     static byte[] read(Path file) throws IOException {
-        byte[] all = Files.readAllBytes(file);
-        if (all.length < HEAD_BYTES) {
-            throw new IOException(
-                    "the snapshot " + file + " has " + all.length + " bytes (must be at least " + HEAD_BYTES + ")");
+        byte[] content = Files.readAllBytes(file);
+        if (content.length < HEADER_BYTES) {
+            throw new IOException("the snapshot " + file + " has " + content.length + " bytes (must be at least "
+                    + HEADER_BYTES + ")");
         }
-        ByteBuffer bytes = ByteBuffer.wrap(all);
-        if (bytes.getInt() != MARK) {
+        ByteBuffer bytes = ByteBuffer.wrap(content);
+        if (bytes.getInt() != MAGIC) {
             throw new IOException("the file " + file + " is not a snapshot");
         }
         int version = bytes.getInt();
@@ -69,8 +69,8 @@ final class SnapshotFile {
     }
 
     private static int checksum(byte[] state) {
-        CRC32C sum = new CRC32C();
-        sum.update(state);
-        return (int) sum.getValue();
+        CRC32C crc = new CRC32C();
+        crc.update(state);
+        return (int) crc.getValue();
     }
 }

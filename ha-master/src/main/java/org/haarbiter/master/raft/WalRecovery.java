@@ -48,11 +48,11 @@ final class WalRecovery {
         if (!Files.isDirectory(directory)) {
             return;
         }
-        try (Stream<Path> listed = Files.list(directory)) {
-            List<Path> newestFirst = listed.filter(
+        try (Stream<Path> files = Files.list(directory)) {
+            List<Path> newestFirst = files.filter(
                             file -> file.toFile().getName().matches("[0-9]{1,18}\\.log"))
                     .filter(file -> file.toFile().length() > 0)
-                    .sorted(Comparator.comparingLong(WalRecovery::number).reversed())
+                    .sorted(Comparator.comparingLong(WalRecovery::fileNumber).reversed())
                     .toList();
             for (Path file : newestFirst) {
                 check(file, file.equals(newestFirst.get(0)));
@@ -65,7 +65,7 @@ final class WalRecovery {
         }
     }
 
-    private static long number(Path file) {
+    private static long fileNumber(Path file) {
         return Long.parseLong(file.toFile().getName().replace(".log", ""));
     }
 
@@ -75,7 +75,7 @@ final class WalRecovery {
         int completeBytes = 0;
         while (isIntact(wal, offset)) {
             int type = wal.get(offset + TYPE_OFFSET);
-            offset = end(wal, offset);
+            offset = recordEnd(wal, offset);
             if (type != FIRST_FRAGMENT && type != MIDDLE_FRAGMENT) {
                 completeBytes = offset;
             }
@@ -84,8 +84,8 @@ final class WalRecovery {
                 offset += leftInBlock;
             }
         }
-        for (int later = offset + 1; later < wal.limit(); later++) {
-            if (isIntact(wal, later)) {
+        for (int candidate = offset + 1; candidate < wal.limit(); candidate++) {
+            if (isIntact(wal, candidate)) {
                 throw new RaftStartException(
                         "raft log: " + file + " is damaged at byte " + offset
                                 + ", before entries that may be committed."
@@ -114,7 +114,7 @@ final class WalRecovery {
         while (zerosFrom > offset && wal.get(zerosFrom - 1) == 0) {
             zerosFrom--;
         }
-        int end = Math.min(end(wal, offset), wal.limit());
+        int end = Math.min(recordEnd(wal, offset), wal.limit());
         int lastSector = (end - 1) / SECTOR_BYTES * SECTOR_BYTES;
         return zerosFrom <= offset + TYPE_OFFSET || zerosFrom <= lastSector || end - zerosFrom >= MIN_UNWRITTEN_BYTES;
     }
@@ -123,7 +123,7 @@ final class WalRecovery {
         if (offset + HEADER_BYTES > wal.limit() || wal.get(offset + TYPE_OFFSET) == 0) {
             return false;
         }
-        int end = end(wal, offset);
+        int end = recordEnd(wal, offset);
         if (end > wal.limit() || (end - 1) / BLOCK_BYTES != offset / BLOCK_BYTES) {
             return false;
         }
@@ -132,7 +132,7 @@ final class WalRecovery {
         return wal.getInt(offset) == Integer.rotateRight((int) crc.getValue(), 15) + CRC_MASK;
     }
 
-    private static int end(ByteBuffer wal, int offset) {
+    private static int recordEnd(ByteBuffer wal, int offset) {
         return offset + HEADER_BYTES + Short.toUnsignedInt(wal.getShort(offset + LENGTH_OFFSET));
     }
 }

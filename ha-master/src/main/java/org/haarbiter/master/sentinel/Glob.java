@@ -7,57 +7,59 @@ package org.haarbiter.master.sentinel;
 record Glob(String pattern) {
 
     boolean matches(String channel) {
-        int at = 0;
-        int next = 0;
-        int star = -1;
-        int resumed = 0;
-        while (next < channel.length()) {
-            int after = at < pattern.length() && pattern.charAt(at) != '*' ? after(at, channel.charAt(next)) : -1;
-            if (at < pattern.length() && pattern.charAt(at) == '*') {
-                star = at++;
-                resumed = next;
-            } else if (after >= 0) {
-                at = after;
-                next++;
-            } else if (star >= 0) {
+        int patternPos = 0;
+        int channelPos = 0;
+        int starPos = -1;
+        int backtrackPos = 0;
+        while (channelPos < channel.length()) {
+            int nextPos = patternPos < pattern.length() && pattern.charAt(patternPos) != '*'
+                    ? matchOne(patternPos, channel.charAt(channelPos))
+                    : -1;
+            if (patternPos < pattern.length() && pattern.charAt(patternPos) == '*') {
+                starPos = patternPos++;
+                backtrackPos = channelPos;
+            } else if (nextPos >= 0) {
+                patternPos = nextPos;
+                channelPos++;
+            } else if (starPos >= 0) {
                 // Only the newest star need take one character more: what came before it fits as it is.
-                at = star + 1;
-                next = ++resumed;
+                patternPos = starPos + 1;
+                channelPos = ++backtrackPos;
             } else {
                 return false;
             }
         }
-        while (at < pattern.length() && pattern.charAt(at) == '*') {
-            at++;
+        while (patternPos < pattern.length() && pattern.charAt(patternPos) == '*') {
+            patternPos++;
         }
-        return at == pattern.length();
+        return patternPos == pattern.length();
     }
 
     /** The position in the pattern after the part at the given position; -1 if that part doesn't match the character. */
-    private int after(int at, char taken) {
-        char sign = pattern.charAt(at);
-        if (sign == '?') {
-            return at + 1;
+    private int matchOne(int patternPos, char ch) {
+        char token = pattern.charAt(patternPos);
+        if (token == '?') {
+            return patternPos + 1;
         }
-        int close = sign == '[' ? pattern.indexOf(']', at + 1) : -1;
-        if (close > at + 1) {
-            boolean not = pattern.charAt(at + 1) == '^';
-            return in(not ? at + 2 : at + 1, close, taken) == not ? -1 : close + 1;
+        int close = token == '[' ? pattern.indexOf(']', patternPos + 1) : -1;
+        if (close > patternPos + 1) {
+            boolean negated = pattern.charAt(patternPos + 1) == '^';
+            return inClass(negated ? patternPos + 2 : patternPos + 1, close, ch) == negated ? -1 : close + 1;
         }
-        boolean quoted = sign == '\\' && at + 1 < pattern.length();
-        return pattern.charAt(quoted ? at + 1 : at) == taken ? at + (quoted ? 2 : 1) : -1;
+        boolean escaped = token == '\\' && patternPos + 1 < pattern.length();
+        return pattern.charAt(escaped ? patternPos + 1 : patternPos) == ch ? patternPos + (escaped ? 2 : 1) : -1;
     }
 
-    private boolean in(int from, int to, char taken) {
+    private boolean inClass(int from, int to, char ch) {
         for (int i = from; i < to; i++) {
             if (i + 2 < to && pattern.charAt(i + 1) == '-') {
-                char one = pattern.charAt(i);
-                char other = pattern.charAt(i + 2);
-                if (Math.min(one, other) <= taken && taken <= Math.max(one, other)) {
+                char first = pattern.charAt(i);
+                char last = pattern.charAt(i + 2);
+                if (Math.min(first, last) <= ch && ch <= Math.max(first, last)) {
                     return true;
                 }
                 i += 2;
-            } else if (pattern.charAt(i) == taken) {
+            } else if (pattern.charAt(i) == ch) {
                 return true;
             }
         }

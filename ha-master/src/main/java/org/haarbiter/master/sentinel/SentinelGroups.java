@@ -6,122 +6,123 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.hearing.Heard;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The Redis groups as this master has applied them. Written by the decision thread, read by any; what was heard of replicas is as old
  * as the decision thread's last tick.
  */
-public final class SentinelGroups implements Conversation.Groups {
+public final class SentinelGroups implements SentinelCommandHandler.GroupSource {
     /**
      * The interval at which the groups' readiness is judged. Clients ask for readiness only by CKQUORUM, which monitors send every few
      * seconds.
      */
-    private static final long JUDGE_NANOS = 1_000_000_000;
+    private static final long EVALUATION_NANOS = 1_000_000_000;
 
     /** The channel that clients listen to for a new primary. */
-    static final String SWITCHED = "+switch-master";
+    static final String SWITCH_CHANNEL = "+switch-master";
 
-    private final long silenceNanos;
+    private final long heartbeatTimeoutNanos;
     private final Ticker ticker;
     private final BiConsumer<String, String> events;
     private volatile ClusterState state = ClusterState.empty();
-    private volatile Map<String, SortedMap<String, Heard>> heard = Map.of();
-    private volatile Map<String, String> missing = Map.of();
-    private long judgedNanos = Long.MIN_VALUE / 2;
+    private volatile Map<String, SortedMap<String, ReceivedReport>> reports = Map.of();
+    private volatile Map<String, String> failoverBlockers = Map.of();
+    private long evaluatedNanos = Long.MIN_VALUE / 2;
 
     /** The address at which each group's clients were last known to write. Confined to the decision thread. */
-    private final TreeMap<String, Endpoint> open = new TreeMap<>();
+    private final TreeMap<String, HostPort> announcedPrimaries = new TreeMap<>();
 
     /**
      * Starts without any groups.
      *
      * @param events gets the channel and the message of each event, on the decision thread
      */
-    public SentinelGroups(long silenceNanos, Ticker ticker, BiConsumer<String, String> events) {
-        this.silenceNanos = silenceNanos;
+    public SentinelGroups(long heartbeatTimeoutNanos, Ticker ticker, BiConsumer<String, String> events) {
+        this.heartbeatTimeoutNanos = heartbeatTimeoutNanos;
         this.ticker = ticker;
         this.events = events;
     }
 
     /** Takes the new state, when the log has advanced or a restart reads it again. */
-    public void applied(ClusterState after) {
+    public void onApplied(ClusterState after) {
         List<Group> changed = after.changedSince(state);
         state = after;
         for (Group group : changed) {
-            if (Watched.watches(group)) {
-                tell(group);
+            if (SentinelGroup.isMonitored(group)) {
+                announcePrimary(group);
             }
         }
     }
 
     /** Announces a new primary, but only once it takes writes. It would refuse a client that was told earlier. */
-    private void tell(Group group) {
+    private void announcePrimary(Group group) {
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Promoting) {
             return;
         }
-        Endpoint now = group.primaryMember().address();
-        Endpoint last = open.put(group.name(), now);
-        if (last != null && !last.equals(now)) {
+        HostPort current = group.primaryMember().address();
+        HostPort previous = announcedPrimaries.put(group.name(), current);
+        if (previous != null && !previous.equals(current)) {
             events.accept(
-                    SWITCHED,
-                    group.name() + " " + last.host() + " " + last.port() + " " + now.host() + " " + now.port());
+                    SWITCH_CHANNEL,
+                    group.name() + " " + previous.host() + " " + previous.port() + " " + current.host() + " "
+                            + current.port());
         }
     }
 
     /** Refreshes the members' heartbeats and the groups' readiness, at a tick of the loop. */
-    public void tick(Arbiter arbiter, long nowNanos, long wallMillis) {
-        TreeMap<String, SortedMap<String, Heard>> now = new TreeMap<>();
-        boolean judges = nowNanos - judgedNanos >= JUDGE_NANOS;
-        judgedNanos = judges ? nowNanos : judgedNanos;
-        TreeMap<String, String> unready = new TreeMap<>();
+    public void tick(Arbiter arbiter, long nowNanos, long timestampMillis) {
+        TreeMap<String, SortedMap<String, ReceivedReport>> newReports = new TreeMap<>();
+        boolean evaluate = nowNanos - evaluatedNanos >= EVALUATION_NANOS;
+        evaluatedNanos = evaluate ? nowNanos : evaluatedNanos;
+        TreeMap<String, String> newBlockers = new TreeMap<>();
         for (Group group : arbiter.state().groups().values()) {
-            if (Watched.watches(group)) {
-                now.put(group.name(), new TreeMap<>(arbiter.heardOf(group.name())));
-                String lacks = judges
-                        ? Readiness.of(arbiter.view(group.name(), nowNanos, wallMillis))
-                                .missing()
-                        : missing.get(group.name());
-                if (lacks != null) {
-                    unready.put(group.name(), lacks);
+            if (SentinelGroup.isMonitored(group)) {
+                newReports.put(group.name(), new TreeMap<>(arbiter.reportsOf(group.name())));
+                String blocker = evaluate
+                        ? Readiness.of(arbiter.snapshot(group.name(), nowNanos, timestampMillis))
+                                .firstBlocker()
+                        : failoverBlockers.get(group.name());
+                if (blocker != null) {
+                    newBlockers.put(group.name(), blocker);
                 }
             }
         }
-        heard = now;
-        missing = unready;
+        reports = newReports;
+        failoverBlockers = newBlockers;
     }
 
     @Override
-    public SortedMap<String, Watched> all() {
-        TreeMap<String, Watched> all = new TreeMap<>();
+    public SortedMap<String, SentinelGroup> all() {
+        TreeMap<String, SentinelGroup> all = new TreeMap<>();
         for (Group group : state.groups().values()) {
-            if (Watched.watches(group)) {
-                all.put(group.name(), watched(group));
+            if (SentinelGroup.isMonitored(group)) {
+                all.put(group.name(), toSentinelGroup(group));
             }
         }
         return Collections.unmodifiableSortedMap(all);
     }
 
     @Override
-    public @Nullable Watched of(String name) {
+    public @Nullable SentinelGroup get(String name) {
         Group group = state.group(name);
-        return group == null || !Watched.watches(group) ? null : watched(group);
+        return group == null || !SentinelGroup.isMonitored(group) ? null : toSentinelGroup(group);
     }
 
-    private Watched watched(Group group) {
-        return Watched.of(
+    private SentinelGroup toSentinelGroup(Group group) {
+        return SentinelGroup.of(
                 group,
-                heard.getOrDefault(group.name(), Collections.emptySortedMap()),
-                missing.getOrDefault(group.name(), ""),
-                silenceNanos,
+                reports.getOrDefault(group.name(), Collections.emptySortedMap()),
+                failoverBlockers.getOrDefault(group.name(), ""),
+                heartbeatTimeoutNanos,
                 ticker.nanos());
     }
 }

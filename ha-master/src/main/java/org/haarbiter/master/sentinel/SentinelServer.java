@@ -30,9 +30,9 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.link.RequestRate;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.ratelimit.RateLimiter;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,53 +47,54 @@ public final class SentinelServer implements AutoCloseable {
     private static final int BACKLOG = 512;
 
     /** The most connections: more than a fleet's clients at one master. Each connection costs some kilobytes. */
-    private static final int CONNECTIONS_LIMIT = 20_000;
+    private static final int MAX_CONNECTIONS = 20_000;
 
-    private static final int OF_ADDRESS_LIMIT = 5_000;
-    private static final int PIPELINE_LIMIT = 128;
+    private static final int MAX_PER_ADDRESS = 5_000;
+    private static final int MAX_PIPELINED = 128;
 
     /** The largest burst of commands from one address. A client asks when it connects and when it has lost its primary. */
-    private static final int COMMANDS_AT_ONCE = 2_000;
+    private static final int COMMAND_BURST = 2_000;
 
     private static final int COMMANDS_PER_SECOND = 1_000;
-    private static final int PAUSE_MILLIS = 100;
-    private static final int UNREAD_MILLIS = 10_000;
+    private static final int THROTTLE_MILLIS = 100;
+    private static final int WRITE_TIMEOUT_MILLIS = 10_000;
 
     /** The most connections that may have sent half a command. Nearly all commands come in one piece. */
-    private static final int HALF_COMMANDS_LIMIT = 1_000;
+    private static final int MAX_PARTIAL_COMMANDS = 1_000;
 
     /** The most unread bytes of all clients together. An answer about a thousand groups is some hundred kilobytes. */
-    private static final int MOST_UNREAD_BYTES = 32 << 20;
+    private static final int MAX_OUTPUT_BYTES = 32 << 20;
 
-    private final Endpoint bind;
-    private final Conversation.Self self;
-    private final Conversation.Groups groups;
-    private final CaughtUp caughtUp;
+    private final HostPort bindAddress;
+    private final SentinelCommandHandler.ServerInfo serverInfo;
+    private final SentinelCommandHandler.GroupSource groups;
+    private final ReadIndexBarrier barrier;
     private final EventLoopGroup loops = new MultiThreadIoEventLoopGroup(
             THREADS, new DefaultThreadFactory("sentinel", true), NioIoHandler.newFactory());
     private final ChannelGroup clients = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
-    private final AtomicLong numbers = new AtomicLong();
-    private final PortLimits limits = new PortLimits("sentinel", CONNECTIONS_LIMIT, OF_ADDRESS_LIMIT);
+    private final AtomicLong clientIds = new AtomicLong();
+    private final ConnectionLimits limits = new ConnectionLimits("sentinel", MAX_CONNECTIONS, MAX_PER_ADDRESS);
 
-    private final Semaphore halves = new Semaphore(HALF_COMMANDS_LIMIT);
+    private final Semaphore partialCommandSlots = new Semaphore(MAX_PARTIAL_COMMANDS);
 
     /** The answers that clients haven't read yet. Confined to the port's thread. */
-    private final Unread unreadAnswers = new Unread(MOST_UNREAD_BYTES);
+    private final OutputBufferLimit outputLimit = new OutputBufferLimit(MAX_OUTPUT_BYTES);
 
     /** The rate limit of commands. It counts per address, not per connection, since a new connection is easily had. */
-    private final RequestRate rate = new RequestRate(COMMANDS_AT_ONCE, COMMANDS_PER_SECOND);
+    private final RateLimiter rateLimiter = new RateLimiter(COMMAND_BURST, COMMANDS_PER_SECOND);
 
     /**
      * Doesn't bind yet.
      *
      * @param groups the Redis groups as this master knows them
-     * @param quorum asks the quorum; see {@link CaughtUp}
+     * @param readIndex asks the quorum; see {@link ReadIndexBarrier}
      */
-    public SentinelServer(SentinelSettings settings, SentinelGroups groups, Supplier<CompletableFuture<Void>> quorum) {
-        this.bind = settings.bind();
-        this.self = settings.self();
+    public SentinelServer(
+            SentinelSettings settings, SentinelGroups groups, Supplier<CompletableFuture<Void>> readIndex) {
+        this.bindAddress = settings.bindAddress();
+        this.serverInfo = settings.serverInfo();
         this.groups = groups;
-        this.caughtUp = new CaughtUp(quorum);
+        this.barrier = new ReadIndexBarrier(readIndex);
     }
 
     /**
@@ -117,13 +118,13 @@ public final class SentinelServer implements AutoCloseable {
                         accept(channel);
                     }
                 })
-                .bind(new InetSocketAddress(bind.host(), bind.port()))
+                .bind(new InetSocketAddress(bindAddress.host(), bindAddress.port()))
                 .awaitUninterruptibly();
         Throwable failure = bound.cause();
         if (failure != null) {
             close();
             throw new IOException(
-                    "sentinel: can't listen on " + bind + ": " + failure.getMessage()
+                    "sentinel: can't listen on " + bindAddress + ": " + failure.getMessage()
                             + " (must be an address of this machine and a port nobody uses)",
                     failure);
         }
@@ -134,20 +135,20 @@ public final class SentinelServer implements AutoCloseable {
         String host = channel.remoteAddress() instanceof InetSocketAddress address && address.getAddress() != null
                 ? address.getAddress().getHostAddress()
                 : "";
-        if (!limits.opened(host, System.nanoTime())) {
+        if (!limits.tryAcquire(host, System.nanoTime())) {
             channel.close();
             return;
         }
-        channel.closeFuture().addListener(closed -> limits.closed(host));
+        channel.closeFuture().addListener(closed -> limits.release(host));
         clients.add(channel);
         channel.pipeline()
                 .addLast(
-                        new RequestDecoder(halves),
-                        new Client(host, new Conversation(self, numbers.incrementAndGet(), groups)));
+                        new RespDecoder(partialCommandSlots),
+                        new Client(host, new SentinelCommandHandler(serverInfo, clientIds.incrementAndGet(), groups)));
     }
 
     /** The port's limits, with its refusals, for metrics. */
-    public PortLimits limits() {
+    public ConnectionLimits limits() {
         return limits;
     }
 
@@ -156,7 +157,7 @@ public final class SentinelServer implements AutoCloseable {
         for (Channel channel : clients) {
             Client client = channel.pipeline().get(Client.class);
             if (client != null) {
-                channel.eventLoop().execute(() -> client.tell(channel, eventChannel, message));
+                channel.eventLoop().execute(() -> client.deliver(channel, eventChannel, message));
             }
         }
     }
@@ -170,14 +171,14 @@ public final class SentinelServer implements AutoCloseable {
 
     private final class Client extends SimpleChannelInboundHandler<List<String>> {
         private final String host;
-        private final Conversation conversation;
-        private final ArrayDeque<List<String>> waiting = new ArrayDeque<>();
+        private final SentinelCommandHandler handler;
+        private final ArrayDeque<List<String>> pending = new ArrayDeque<>();
         private boolean busy;
-        private @Nullable ScheduledFuture<?> unread;
+        private @Nullable ScheduledFuture<?> writeTimeout;
 
-        Client(String host, Conversation conversation) {
+        Client(String host, SentinelCommandHandler handler) {
             this.host = host;
-            this.conversation = conversation;
+            this.handler = handler;
         }
 
         @Override
@@ -187,10 +188,10 @@ public final class SentinelServer implements AutoCloseable {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, List<String> request) {
-            if (!rate.take(host, System.nanoTime())
+            if (!rateLimiter.tryAcquire(host, System.nanoTime())
                     && context.channel().config().isAutoRead()) {
-                limits.refused(
-                        PortLimits.Reason.RATE,
+                limits.recordRejection(
+                        ConnectionLimits.Reason.RATE,
                         host,
                         "more than " + COMMANDS_PER_SECOND + " commands a second; it is read more slowly",
                         System.nanoTime());
@@ -200,44 +201,44 @@ public final class SentinelServer implements AutoCloseable {
                                 () -> context.channel()
                                         .config()
                                         .setAutoRead(context.channel().isWritable()),
-                                PAUSE_MILLIS,
+                                THROTTLE_MILLIS,
                                 TimeUnit.MILLISECONDS);
             }
-            if (waiting.size() >= PIPELINE_LIMIT) {
-                refuse(context, "more than " + PIPELINE_LIMIT + " commands wait for their answers");
+            if (pending.size() >= MAX_PIPELINED) {
+                reject(context, "more than " + MAX_PIPELINED + " commands wait for their answers");
                 return;
             }
-            waiting.add(request);
-            proceed(context);
+            pending.add(request);
+            processPending(context);
         }
 
         /** Answers the waiting requests one after another, since a client tells answers apart by their order. */
-        private void proceed(ChannelHandlerContext context) {
-            while (!busy && !waiting.isEmpty()) {
-                List<String> request = waiting.remove();
-                if (!conversation.needsGroups(request)) {
-                    send(context, conversation.answer(request));
+        private void processPending(ChannelHandlerContext context) {
+            while (!busy && !pending.isEmpty()) {
+                List<String> request = pending.remove();
+                if (!handler.needsGroups(request)) {
+                    send(context, handler.handle(request));
                     continue;
                 }
                 busy = true;
-                caughtUp.ask()
-                        .whenComplete((nothing, failure) -> context.executor().execute(() -> {
+                barrier.catchUp()
+                        .whenComplete((ignored, failure) -> context.executor().execute(() -> {
                             busy = false;
                             send(
                                     context,
                                     failure == null
-                                            ? conversation.answer(request)
-                                            : Conversation.Answer.of(Reply.error(
+                                            ? handler.handle(request)
+                                            : SentinelCommandHandler.Response.of(RespReply.error(
                                                     "this master of HA Arbiter isn't in touch with a quorum, so its"
                                                             + " answer might be old; ask another")));
-                            proceed(context);
+                            processPending(context);
                         }));
             }
         }
 
-        private void send(ChannelHandlerContext context, Conversation.Answer answer) {
-            ChannelFuture sent = write(context.channel(), answer.replies());
-            if (answer.thenClose()) {
+        private void send(ChannelHandlerContext context, SentinelCommandHandler.Response response) {
+            ChannelFuture sent = write(context.channel(), response.replies());
+            if (response.closeAfter()) {
                 sent.addListener(ChannelFutureListener.CLOSE);
             }
         }
@@ -247,18 +248,19 @@ public final class SentinelServer implements AutoCloseable {
         public void channelWritabilityChanged(ChannelHandlerContext context) {
             boolean writable = context.channel().isWritable();
             context.channel().config().setAutoRead(writable);
-            if (writable && unread != null) {
-                unread.cancel(false);
-                unread = null;
-            } else if (!writable && unread == null) {
-                unread = context.executor().schedule(() -> context.close(), UNREAD_MILLIS, TimeUnit.MILLISECONDS);
+            if (writable && writeTimeout != null) {
+                writeTimeout.cancel(false);
+                writeTimeout = null;
+            } else if (!writable && writeTimeout == null) {
+                writeTimeout =
+                        context.executor().schedule(() -> context.close(), WRITE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
             }
             context.fireChannelWritabilityChanged();
         }
 
-        void tell(Channel channel, String eventChannel, String message) {
-            List<Reply> told = conversation.told(eventChannel, message);
-            if (told.isEmpty()) {
+        void deliver(Channel channel, String eventChannel, String message) {
+            List<RespReply> messages = handler.messagesFor(eventChannel, message);
+            if (messages.isEmpty()) {
                 return;
             }
             if (!channel.isWritable()) {
@@ -266,28 +268,29 @@ public final class SentinelServer implements AutoCloseable {
                 channel.close();
                 return;
             }
-            write(channel, told);
+            write(channel, messages);
         }
 
-        private ChannelFuture write(Channel channel, List<Reply> replies) {
+        private ChannelFuture write(Channel channel, List<RespReply> replies) {
             ByteBuf bytes = channel.alloc().buffer();
-            replies.forEach(reply -> ReplyWriter.write(reply, conversation.version(), bytes));
+            replies.forEach(reply -> RespEncoder.write(reply, handler.version(), bytes));
             int size = bytes.readableBytes();
             ChannelFuture sent = channel.writeAndFlush(bytes);
-            unreadAnswers.add(channel, size, sent);
+            outputLimit.add(channel, size, sent);
             return sent;
         }
 
-        private void refuse(ChannelHandlerContext context, String sentence) {
-            write(context.channel(), List.of(Reply.error("Protocol error: " + sentence)))
+        private void reject(ChannelHandlerContext context, String message) {
+            write(context.channel(), List.of(RespReply.error("Protocol error: " + message)))
                     .addListener(ChannelFutureListener.CLOSE);
         }
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
             if (error instanceof DecoderException) {
-                limits.refused(PortLimits.Reason.PROTOCOL, host, String.valueOf(error.getMessage()), System.nanoTime());
-                refuse(context, String.valueOf(error.getMessage()));
+                limits.recordRejection(
+                        ConnectionLimits.Reason.PROTOCOL, host, String.valueOf(error.getMessage()), System.nanoTime());
+                reject(context, String.valueOf(error.getMessage()));
                 return;
             }
             // The latter: a client that was gone in the middle of a command.

@@ -8,8 +8,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 public record SentinelSettings(
         String cluster,
         String name,
-        SortedMap<String, Endpoint> masters,
+        SortedMap<String, HostPort> masters,
         @Nullable Credentials credentials) {
 
     /** Refuses settings in which this master has no address. */
@@ -34,28 +34,28 @@ public record SentinelSettings(
         }
     }
 
-    Endpoint bind() {
-        Endpoint own = masters.get(name);
-        if (own == null) {
+    HostPort bindAddress() {
+        HostPort address = masters.get(name);
+        if (address == null) {
             throw new IllegalStateException("checked before");
         }
-        return own;
+        return address;
     }
 
-    Conversation.Self self() {
-        List<Endpoint> others = new ArrayList<>();
+    SentinelCommandHandler.ServerInfo serverInfo() {
+        List<HostPort> peers = new ArrayList<>();
         List<String> ids = new ArrayList<>();
-        for (Map.Entry<String, Endpoint> master : masters.entrySet()) {
+        for (Map.Entry<String, HostPort> master : masters.entrySet()) {
             if (!master.getKey().equals(name)) {
-                others.add(master.getValue());
-                ids.add(id(master.getKey()));
+                peers.add(master.getValue());
+                ids.add(runId(master.getKey()));
             }
         }
-        return new Conversation.Self(id(name), others, ids, credentials);
+        return new SentinelCommandHandler.ServerInfo(runId(name), peers, ids, credentials);
     }
 
     /** A master's run ID: 40 hexadecimal digits, as clients expect. It stays the same after a restart. */
-    private String id(String master) {
+    private String runId(String master) {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-1")
                     .digest((cluster + "/" + master).getBytes(StandardCharsets.UTF_8));

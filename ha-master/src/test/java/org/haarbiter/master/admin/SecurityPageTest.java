@@ -4,20 +4,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.util.stream.Collectors;
-import org.haarbiter.docs.PrintedPage;
+import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
 
 /** The page about security says which role each action needs. */
 class SecurityPageTest {
-    private static final PrintedPage PAGE = new PrintedPage("security.md");
+    private static final GeneratedPage PAGE = new GeneratedPage("security.md");
     private static final String BEGIN = "<!-- from the program: roles of actions -->\n";
     private static final String END = "<!-- by hand -->\n";
 
     @Test
-    void thePageSaysWhatEachActionNeeds() throws IOException {
-        String table = AdminServer.roles().entrySet().stream()
-                .filter(act -> act.getValue() != Role.OPERATOR)
-                .map(act -> "| `" + act.getKey() + "` | `" + act.getValue().word() + "` |\n")
+    void pageListsRequiredRoleOfEachCommand() throws IOException {
+        String table = AdminServer.requiredRoles().entrySet().stream()
+                .filter(entry -> entry.getValue() != AccessRole.OPERATOR)
+                .map(entry ->
+                        "| `" + entry.getKey() + "` | `" + entry.getValue().label() + "` |\n")
                 .collect(Collectors.joining(
                         "", "\n| action of the API | needs |\n| --- | --- |\n", "| every other | `operator` |\n\n"));
         String page = PAGE.text();
@@ -27,10 +28,10 @@ class SecurityPageTest {
     }
 
     @Test
-    void everyRoleIsOnThePage() throws IOException {
+    void pageListsEveryRole() throws IOException {
         String page = PAGE.text();
-        for (Role role : Role.values()) {
-            assertThat(page).contains("| `" + role.word() + "` | ");
+        for (AccessRole role : AccessRole.values()) {
+            assertThat(page).contains("| `" + role.label() + "` | ");
         }
     }
 }

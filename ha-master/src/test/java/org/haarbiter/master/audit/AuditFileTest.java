@@ -18,17 +18,17 @@ import org.junit.jupiter.api.io.TempDir;
 class AuditFileTest {
     private final StateCodec codec = new StateCodec();
 
-    private static List<AuditEvent> events(long last) {
+    private static List<AuditEvent> events(long lastIndex) {
         List<AuditEvent> events = new ArrayList<>();
-        for (long index = 1; index <= last; index++) {
+        for (long index = 1; index <= lastIndex; index++) {
             events.add(new AuditEvent(index, 0, "members", 1, "paused", "a person", "it is " + index, new TreeMap<>()));
         }
         return events;
     }
 
-    private void write(Path file, long last) throws IOException {
+    private void write(Path file, long lastIndex) throws IOException {
         try (AuditFile audit = new AuditFile(file, codec)) {
-            audit.offer(events(last));
+            audit.offer(events(lastIndex));
         }
     }
 
@@ -41,7 +41,7 @@ class AuditFileTest {
     }
 
     @Test
-    void aRestartedMasterGoesOnBehindTheLastLine(@TempDir Path directory) throws IOException {
+    void resumesAfterLastLineOnRestart(@TempDir Path directory) throws IOException {
         Path file = directory.resolve("switches.jsonl");
         write(file, 3);
         write(file, 5);
@@ -49,7 +49,7 @@ class AuditFileTest {
     }
 
     @Test
-    void worldReadableFilesAreClosedToOthers(@TempDir Path directory) throws IOException {
+    void removesWorldReadPermission(@TempDir Path directory) throws IOException {
         Path file = Files.createFile(directory.resolve("switches.jsonl"));
         Path rotated = Files.createFile(directory.resolve("switches.jsonl.1"));
         for (Path each : List.of(file, rotated)) {
@@ -63,7 +63,7 @@ class AuditFileTest {
     }
 
     @Test
-    void aMasterStartedAfterARotationGoesOnBehindTheRotatedFile(@TempDir Path directory) throws IOException {
+    void resumesAfterRotatedFileOnRestart(@TempDir Path directory) throws IOException {
         Path file = directory.resolve("switches.jsonl");
         write(file, 3);
         Files.move(file, directory.resolve("switches.jsonl.1"));
@@ -74,7 +74,7 @@ class AuditFileTest {
     }
 
     @Test
-    void aRunningMasterWritesToANewFileAfterARotation(@TempDir Path directory) throws IOException {
+    void writesToNewFileAfterRotation(@TempDir Path directory) throws IOException {
         Path file = directory.resolve("switches.jsonl");
         write(file, 3);
         try (AuditFile audit = new AuditFile(file, codec)) {

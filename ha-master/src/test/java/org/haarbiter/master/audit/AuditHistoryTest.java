@@ -53,7 +53,7 @@ class AuditHistoryTest {
     }
 
     @Test
-    void whatTheStateNoLongerHasComesFromTheFilesEachEntryOnce() throws IOException {
+    void readsOlderEventsFromFilesWithoutDuplicates() throws IOException {
         Path file = directory.resolve("switches.jsonl");
         try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(directory.resolve("switches.jsonl.2.gz")))) {
             out.write(lines(5, 9).getBytes(StandardCharsets.UTF_8));
@@ -64,40 +64,40 @@ class AuditHistoryTest {
         ClusterState state = stateWith(31, 2_030);
         AuditHistory history = new AuditHistory(file, codec);
 
-        AuditHistory.Past all = history.since(0, state, Function.identity(), 100);
+        AuditHistory.Range all = history.readSince(0, state, Function.identity(), 100);
         assertThat(all.events()).extracting(AuditEvent::index).containsExactlyElementsOf(indexes(5, 2_030));
-        assertThat(all.fromWallMillis()).isEqualTo(5_000);
+        assertThat(all.fromMillis()).isEqualTo(5_000);
 
-        AuditHistory.Past some = history.since(12_000, state, Function.identity(), 100);
-        assertThat(some.events()).extracting(AuditEvent::index).containsExactlyElementsOf(indexes(12, 2_030));
-        assertThat(some.fromWallMillis()).isEqualTo(12_000);
+        AuditHistory.Range partial = history.readSince(12_000, state, Function.identity(), 100);
+        assertThat(partial.events()).extracting(AuditEvent::index).containsExactlyElementsOf(indexes(12, 2_030));
+        assertThat(partial.fromMillis()).isEqualTo(12_000);
 
-        AuditHistory.Past newest = history.since(0, state, Function.identity(), 3);
+        AuditHistory.Range newest = history.readSince(0, state, Function.identity(), 3);
         assertThat(newest.events()).extracting(AuditEvent::index).containsExactlyElementsOf(indexes(28, 2_030));
-        assertThat(newest.fromWallMillis()).as("what was dropped isn't known").isEqualTo(28_000);
+        assertThat(newest.fromMillis()).as("what was dropped isn't known").isEqualTo(28_000);
     }
 
     @Test
-    void aGroupsFilesAreReadAgainOnlyWhereTheStateDoesNotReachBack() throws IOException {
+    void rereadsFilesOnlyWhenCacheAndStateLeaveGap() throws IOException {
         Path file = Files.writeString(directory.resolve("switches.jsonl"), lines(1, 2_030));
         AuditHistory history = new AuditHistory(file, codec);
-        assertThat(history.of("orders", stateWith(31, 2_030), 5_000)).hasSize(2_030);
+        assertThat(history.readGroup("orders", stateWith(31, 2_030), 5_000)).hasSize(2_030);
         Files.delete(file);
-        assertThat(history.of("orders", stateWith(41, 2_040), 5_000))
+        assertThat(history.readGroup("orders", stateWith(41, 2_040), 5_000))
                 .extracting(AuditEvent::index)
                 .containsExactlyElementsOf(indexes(1, 2_040));
         Files.writeString(file, lines(1, 4_100));
-        assertThat(history.of("orders", stateWith(2_101, 4_100), 5_000))
+        assertThat(history.readGroup("orders", stateWith(2_101, 4_100), 5_000))
                 .extracting(AuditEvent::index)
                 .containsExactlyElementsOf(indexes(1, 4_100));
     }
 
     @Test
-    void aStateThatHasEverythingNeedsNoFile() throws IOException {
-        AuditHistory.Past past = new AuditHistory(directory.resolve("none/switches.jsonl"), codec)
-                .since(0, stateWith(1, 3), event -> event.index() == 2 ? event : null, 100);
-        assertThat(past.events()).extracting(AuditEvent::index).containsExactly(2L);
-        assertThat(past.fromWallMillis()).isEqualTo(1_000);
+    void skipsFilesWhenStateIsComplete() throws IOException {
+        AuditHistory.Range range = new AuditHistory(directory.resolve("none/switches.jsonl"), codec)
+                .readSince(0, stateWith(1, 3), event -> event.index() == 2 ? event : null, 100);
+        assertThat(range.events()).extracting(AuditEvent::index).containsExactly(2L);
+        assertThat(range.fromMillis()).isEqualTo(1_000);
     }
 
     private static List<Long> indexes(long from, long to) {

@@ -14,51 +14,52 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
-import org.haarbiter.master.core.state.Drills;
+import org.haarbiter.master.core.state.DnsEntries;
+import org.haarbiter.master.core.state.DrillPolicy;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Evacuation;
-import org.haarbiter.master.core.state.Expected;
 import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MasterChange;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
-import org.haarbiter.master.core.state.NameEntries;
-import org.haarbiter.master.core.state.OnNoAcknowledger;
-import org.haarbiter.master.core.state.Orders;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.PromiseEntries;
-import org.haarbiter.master.core.state.RecordsByHand;
-import org.haarbiter.master.core.state.Serving;
-import org.haarbiter.master.core.state.Standing;
+import org.haarbiter.master.core.state.PolicyEntries;
+import org.haarbiter.master.core.state.RegisteredGroup;
+import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.core.state.Trigger;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
 import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
-    /** The place of {@link NameEntries.EndpointGroupSet} in the history. */
-    private static final int ENDPOINTS_SET = 22;
+    /** The place of {@link DnsEntries.EndpointGroupSet} in the history. */
+    private static final int ENDPOINTS_SET_INDEX = 22;
 
     private final StateCodec codec = new StateCodec();
 
-    private static Member member(String name, int last) {
-        return member(name, last, Standing.FOLLOWING);
+    private static Member member(String name, int lastOctet) {
+        return member(name, lastOctet, MembershipStatus.FOLLOWING);
     }
 
-    private static Member member(String name, int last, Standing standing) {
-        return new Member(name, "north", new Endpoint("10.0.0." + last, 3306), "id-" + name, true, standing, null);
+    private static Member member(String name, int lastOctet, MembershipStatus status) {
+        return new Member(name, "north", new HostPort("10.0.0." + lastOctet, 3306), "id-" + name, true, status, null);
     }
 
     private static EndpointGroup endpoints() {
-        CheckedEndpoint.State unset = new CheckedEndpoint.State(CheckedEndpoint.Health.UNCHECKED, "", 0, false, null);
+        CheckedEndpoint.State unchecked =
+                new CheckedEndpoint.State(CheckedEndpoint.Health.UNCHECKED, "", 0, false, null);
         return new EndpointGroup(
                 "web",
                 10,
@@ -70,28 +71,28 @@ class StateCodecTest {
                 0,
                 0,
                 new TreeMap<>(Map.of(
-                        "one", new CheckedEndpoint("10.0.0.1", "n1", 1, 0, 300, unset),
-                        "two", new CheckedEndpoint("2001:db8::2", "s1", 2, 1, 0, unset))));
+                        "one", new CheckedEndpoint("10.0.0.1", "n1", 1, 0, 300, unchecked),
+                        "two", new CheckedEndpoint("2001:db8::2", "s1", 2, 1, 0, unchecked))));
     }
 
     /** One of each kind, in an order in which each has an effect. */
-    private static List<Entry> history() {
+    private static List<LogEntry> allEntries() {
         TreeMap<String, Member> members = new TreeMap<>(Map.of("a", member("a", 1), "b", member("b", 2)));
         TreeMap<String, String> details = new TreeMap<>(Map.of("saw_a", "dead", "x_micros", "12"));
-        TreeSet<Endpoint> addresses =
-                new TreeSet<>(Set.of(new Endpoint("10.0.0.1", 3306), new Endpoint("10.0.0.2", 3306)));
+        TreeSet<HostPort> addresses =
+                new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
-                new MemberEntries.GroupExpected(new Expected(
+                new MemberEntries.GroupRegistered(new RegisteredGroup(
                         "h", "redis", PositionKind.REPLICATION_OFFSET, Policy.AVAILABLE, addresses, "me", "import", 1)),
-                new MemberEntries.GroupForgotten("h", 0, "me", "by mistake", 1),
-                new MemberEntries.GroupExpected(new Expected(
+                new MemberEntries.GroupDeleted("h", 0, "me", "by mistake", 1),
+                new MemberEntries.GroupRegistered(new RegisteredGroup(
                         "g", "mysql", PositionKind.MYSQL_GTID, Policy.LOSSLESS, addresses, "me", "import", 1)),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
                         PositionKind.MYSQL_GTID,
                         Policy.LOSSLESS,
-                        new MemberEntries.GroupAdopted.Start(
+                        new MemberEntries.GroupAdopted.InitialPrimary(
                                 "a", "boot/1/2", 1, "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"),
                         true,
                         members,
@@ -102,96 +103,103 @@ class StateCodecTest {
                         "they follow",
                         1),
                 new SwitchEntries.SwitchCompleted("g", 1, details, 2),
-                new NameEntries.NamesPublished("g", 1, details, 3),
+                new DnsEntries.DnsPublished("g", 1, details, 3),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", 4),
-                new PromiseEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
-                new PromiseEntries.AcknowledgersChanged("g", 1, 2, "said so", 5),
-                new PromiseEntries.Degraded("g", 1, "nobody is left", 5),
-                new PromiseEntries.PolicyChanged(
-                        "g", 1, new Policy(Durability.BOUNDED, 5_000, 10, OnNoAcknowledger.WAIT, 3), "me", "speed", 5),
-                new PromiseEntries.PolicyChanged(
+                new PolicyEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
+                new PolicyEntries.RequiredAcksChanged("g", 1, 2, "said so", 5),
+                new PolicyEntries.Degraded("g", 1, "nobody is left", 5),
+                new PolicyEntries.PolicyChanged(
                         "g",
                         1,
-                        new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, 5, Drills.KILL),
+                        new Policy(Durability.BOUNDED, 5_000, 10, NoSyncReplicaPolicy.WAIT, 3),
+                        "me",
+                        "speed",
+                        5),
+                new PolicyEntries.PolicyChanged(
+                        "g",
+                        1,
+                        new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, 5, DrillPolicy.KILL),
                         "me",
                         "",
                         5),
                 new SwitchEntries.DrillStarted("g", 1, "me", "monthly", 5),
-                new SwitchEntries.DrillEnded("g", 1, "it lives", 5),
-                new PromiseEntries.PeersChanged("g", 1, new java.util.TreeSet<>(java.util.Set.of("b", "c")), 5),
-                new NameEntries.ClassSet(
+                new SwitchEntries.DrillAborted("g", 1, "it lives", 5),
+                new PolicyEntries.PeersChanged("g", 1, new java.util.TreeSet<>(java.util.Set.of("b", "c")), 5),
+                new DnsEntries.TrafficClassSet(
                         "g",
                         "marketing",
                         new TrafficClass(
-                                TrafficClass.Follows.MEMBERS,
+                                TrafficClass.Target.MEMBERS,
                                 new TreeSet<>(Set.of("c")),
-                                TrafficClass.FallBack.REPLICAS),
+                                TrafficClass.Fallback.REPLICAS),
                         "me",
                         "sale",
                         5),
-                new NameEntries.ClassSet("g", "marketing", TrafficClass.REMOVED, "me", "sale is over", 5),
-                new NameEntries.ClassForgotten("g", "marketing", 5),
-                new NameEntries.ServingChanged(
+                new DnsEntries.TrafficClassSet("g", "marketing", TrafficClass.REMOVED, "me", "sale is over", 5),
+                new DnsEntries.TrafficClassDeleted("g", "marketing", 5),
+                new DnsEntries.ServingChanged(
                         new TreeMap<>(Map.of(
                                 "g",
-                                new Serving(
+                                new ServingMembers(
                                         new TreeSet<>(Set.of("a", "c")),
                                         new TreeMap<>(Map.of("c", new TreeSet<>(Set.of("10.0.0.7", "10.0.0.8"))))))),
                         5),
-                new NameEntries.RecordsSet(
-                        new RecordsByHand("mail", "A", "north", 60, List.of("10.0.0.9", "10.0.0.10")), "me", "new", 5),
-                new NameEntries.RecordsSet(new RecordsByHand("mail", "A", "north", 0, List.of()), "me", "old", 5),
-                new NameEntries.EndpointGroupSet(endpoints(), "me", "new", 5),
-                new NameEntries.EndpointsJudged(
+                new DnsEntries.RecordsSet(
+                        new StaticRecords("mail", "A", "north", 60, List.of("10.0.0.9", "10.0.0.10")), "me", "new", 5),
+                new DnsEntries.RecordsSet(new StaticRecords("mail", "A", "north", 0, List.of()), "me", "old", 5),
+                new DnsEntries.EndpointGroupSet(endpoints(), "me", "new", 5),
+                new DnsEntries.EndpointHealthChanged(
                         new TreeMap<>(Map.of(
                                 "web",
-                                new NameEntries.EndpointsJudged.OfEndpointGroup(
-                                        ENDPOINTS_SET,
+                                new DnsEntries.EndpointHealthChanged.GroupVerdicts(
+                                        ENDPOINTS_SET_INDEX,
                                         new TreeMap<>(Map.of(
                                                 "one",
-                                                new EndpointGroup.Judgement(false, "m1: refused; m2: refused")))))),
+                                                new EndpointGroup.HealthVerdict(false, "m1: refused; m2: refused")))))),
                         6),
-                new NameEntries.EndpointOrdered(
+                new DnsEntries.EndpointOverridden(
                         "web",
                         "one",
-                        new CheckedEndpoint.ByHand(CheckedEndpoint.Order.HELD_IN, "me", "I know better", 6),
+                        new CheckedEndpoint.ManualOverride(
+                                CheckedEndpoint.OverrideMode.HELD_IN, "me", "I know better", 6),
                         "me",
                         "I know better",
                         6),
-                new NameEntries.EndpointOrdered("web", "one", null, "me", "done", 6),
-                new NameEntries.EndpointGroupRemoved("web", "me", "old", 6),
-                new NameEntries.EndpointNamesGone(new TreeMap<>(Map.of("web", ENDPOINTS_SET + 4L)), 6),
+                new DnsEntries.EndpointOverridden("web", "one", null, "me", "done", 6),
+                new DnsEntries.EndpointGroupRemoved("web", "me", "old", 6),
+                new DnsEntries.EndpointDnsRemoved(new TreeMap<>(Map.of("web", ENDPOINTS_SET_INDEX + 4L)), 6),
                 new MemberEntries.MemberFenced("g", 1, "b", "me", "its disk", 6),
                 new MemberEntries.MemberUnfenced("g", "b", "me", "a new disk", 6),
-                new SwitchEntries.SwitchoverScheduled("g", new Orders.Scheduled("b", 9, "me", "tonight"), 6),
+                new SwitchEntries.SwitchoverScheduled("g", new OperatorOverrides.Scheduled("b", 9, "me", "tonight"), 6),
                 new SwitchEntries.SwitchoverUnscheduled("g", 9, "me", "another night", 6),
-                new SwitchEntries.SwitchoverScheduled("g", new Orders.Scheduled(null, 19, "me", "tonight"), 6),
-                new FleetEntries.HookRan("g", 1, 5, "it ended well", details, 6),
-                new MemberEntries.MemberAway("g", 1, "c", "dead", 6),
+                new SwitchEntries.SwitchoverScheduled(
+                        "g", new OperatorOverrides.Scheduled(null, 19, "me", "tonight"), 6),
+                new FleetEntries.HookFinished("g", 1, 5, "it ended well", details, 6),
+                new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
                 new MemberEntries.AddressesConfirmed(
                         "g",
                         new TreeMap<>(Map.of(
-                                "c", new MemberEntries.Move(member("c", 3).address(), new Endpoint("10.0.9.9", 3307)))),
+                                "c", new MemberEntries.Move(member("c", 3).address(), new HostPort("10.0.9.9", 3307)))),
                         "me",
                         "new network",
                         6),
                 new MemberEntries.MemberRemoved(
                         "g", 1, "c", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9", "me", "its host is gone", 6),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "again", 6),
-                new MemberEntries.MemberAway("g", 1, "c", "dead", 6),
+                new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
                 new MemberEntries.RebuildStarted("g", 1, "c", null, "a", "me", "parted", details, 6),
                 new MemberEntries.RebuildStarted(
-                        "g", 1, "d", member("d", 4, Standing.AWAY), "a", "me", "away before", details, 6),
+                        "g", 1, "d", member("d", 4, MembershipStatus.AWAY), "a", "me", "away before", details, 6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),
                 new FleetEntries.Resumed("g", "me", "done", 8),
                 new FleetEntries.DowntimeStarted("g", "c", "me", "another disk", 8, 60_000),
                 new FleetEntries.DowntimeEnded("g", "c", "me", "done", 8),
                 new FleetEntries.SitePaused("north", "me", "work", 8, 60_000),
-                new FleetEntries.SiteEvacuated("north", Evacuation.Act.EVACUATE, 4, "me", "work", 8),
+                new FleetEntries.SiteEvacuated("north", Evacuation.Action.EVACUATE, 4, "me", "work", 8),
                 new FleetEntries.SiteResumed("north", "me", "done", 8),
                 new FleetEntries.Paused("", "me", "work on all", 9, 60_000),
                 new SwitchEntries.PreparationStarted("g", 1, "b", "c", "me", "test", true, 9),
-                new SwitchEntries.PreparationEnded("g", 1, "too far behind", 9),
+                new SwitchEntries.PreparationAborted("g", 1, "too far behind", 9),
                 new FleetEntries.MasterChanged(
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "me", "m1's host is old", 9),
                 new FleetEntries.MasterChanged("m1 (10.0.0.1:7101)", MasterChange.STAYS, "no quorum", "me", "old", 9),
@@ -210,7 +218,7 @@ class StateCodecTest {
                         new Detection(1_500, true),
                         details,
                         10),
-                new SwitchEntries.SwitchAbandoned("g", 2, "too slow", 11),
+                new SwitchEntries.SwitchAborted("g", 2, "too slow", 11),
                 new SwitchEntries.SwitchStarted(
                         "g",
                         2,
@@ -227,7 +235,7 @@ class StateCodecTest {
                         details,
                         12),
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
-                new SwitchEntries.CandidateChosen(
+                new SwitchEntries.CandidateSelected(
                         "g",
                         3,
                         "b",
@@ -238,15 +246,15 @@ class StateCodecTest {
                         "proof",
                         details,
                         13),
-                new MemberEntries.GroupForgotten("g", 3, "me", "its hosts are gone", 14),
-                new NameEntries.GroupNamesGone(new TreeMap<>(Map.of("g", 4L)), 15),
-                new MemberEntries.KeeperChanged("far", "east", 4, false, "me", "it comes soon", 15),
+                new MemberEntries.GroupDeleted("g", 3, "me", "its hosts are gone", 14),
+                new DnsEntries.GroupDnsRemoved(new TreeMap<>(Map.of("g", 4L)), 15),
+                new MemberEntries.OwnerChanged("far", "east", 4, false, "me", "it comes soon", 15),
                 new MemberEntries.GroupAdopted(
                         "g",
                         "mysql",
                         PositionKind.MYSQL_GTID,
                         Policy.LOSSLESS,
-                        new MemberEntries.GroupAdopted.Start("a", "boot/1/2", 0, ""),
+                        new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1/2", 0, ""),
                         false,
                         members,
                         0,
@@ -260,7 +268,7 @@ class StateCodecTest {
                         "mysql",
                         PositionKind.MYSQL_GTID,
                         Policy.LOSSLESS,
-                        new MemberEntries.GroupAdopted.Start("b", "boot/3/4", 0, ""),
+                        new MemberEntries.GroupAdopted.InitialPrimary("b", "boot/3/4", 0, ""),
                         false,
                         members,
                         5,
@@ -270,32 +278,32 @@ class StateCodecTest {
                         "restored",
                         16),
                 new SwitchEntries.SwitchCompleted("g", 9, details, 16),
-                new NameEntries.EpochRaised("g", 9, 12, "me", "restored", 16),
-                new NameEntries.SerialRaised(1_000, "me", "restored", 16),
-                new FleetEntries.Noted("g", 1, "me", "ticket 4711", 17));
+                new DnsEntries.EpochRaised("g", 9, 12, "me", "restored", 16),
+                new DnsEntries.SerialRaised(1_000, "me", "restored", 16),
+                new FleetEntries.NoteAdded("g", 1, "me", "ticket 4711", 17));
     }
 
     @Test
-    void everyKindOfEntryComesBackAsItWas() throws IOException {
+    void everyEntryKindRoundTrips() throws IOException {
         List<Class<?>> kinds = new java.util.ArrayList<>();
-        for (Entry entry : history()) {
+        for (LogEntry entry : allEntries()) {
             assertThat(codec.entry(codec.entry(entry))).isEqualTo(entry);
             kinds.add(entry.getClass());
         }
-        assertThat(kinds).containsAll(records(Entry.class).toList());
+        assertThat(kinds).containsAll(recordTypes(LogEntry.class).toList());
     }
 
-    private static Stream<Class<?>> records(Class<?> type) {
+    private static Stream<Class<?>> recordTypes(Class<?> type) {
         return type.isSealed()
-                ? Stream.of(type.getPermittedSubclasses()).flatMap(StateCodecTest::records)
+                ? Stream.of(type.getPermittedSubclasses()).flatMap(StateCodecTest::recordTypes)
                 : Stream.of(type);
     }
 
     @Test
-    void theStateComesBackAsItWasAfterEachEntry() throws IOException {
+    void stateRoundTripsAfterEachEntry() throws IOException {
         ClusterState state = ClusterState.empty();
         long index = 1;
-        for (Entry entry : history()) {
+        for (LogEntry entry : allEntries()) {
             ClusterState next = entry.applyTo(state, index++);
             assertThat(next).as("%s has an effect", entry).isNotEqualTo(state);
             assertThat(codec.state(codec.state(next))).isEqualTo(next);
@@ -308,14 +316,14 @@ class StateCodecTest {
             assertThat(next.changedSince(next)).isEmpty();
             state = next;
         }
-        assertThat(codec.line(codec.line(state.recent().get(0))))
-                .isEqualTo(state.recent().get(0));
+        assertThat(codec.line(codec.line(state.recentEvents().get(0))))
+                .isEqualTo(state.recentEvents().get(0));
     }
 
     @Test
-    void aSnapshotWithAnUnknownOrMissingFieldIsRejected() throws IOException {
+    void rejectsSnapshotWithUnknownOrMissingField() throws IOException {
         ClusterState state = ClusterState.empty();
-        for (Entry entry : history()) {
+        for (LogEntry entry : allEntries()) {
             state = entry.applyTo(state, 7);
         }
         ObjectMapper json = new ObjectMapper();
@@ -337,22 +345,22 @@ class StateCodecTest {
     }
 
     @Test
-    void aChangeOfMastersStandsInTheSwitchLogWithWhoAndWhy() {
+    void masterChangeIsAuditedWithActorAndReason() {
         ClusterState state = new FleetEntries.MasterChanged(
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "ann", "m1's host is old", 9)
                 .applyTo(ClusterState.empty(), 5);
-        assertThat(state.recent()).singleElement().satisfies(line -> {
-            assertThat(line.kind()).isEqualTo("master-added");
-            assertThat(line.index()).isEqualTo(5);
-            assertThat(line.by()).isEqualTo("ann");
-            assertThat(line.group()).isEmpty();
-            assertThat(line.text()).isEqualTo("master m4 (10.0.0.4:7101) is added: m1's host is old");
-            assertThat(line.details()).containsEntry("reason", "m1's host is old");
+        assertThat(state.recentEvents()).singleElement().satisfies(event -> {
+            assertThat(event.kind()).isEqualTo("master-added");
+            assertThat(event.index()).isEqualTo(5);
+            assertThat(event.by()).isEqualTo("ann");
+            assertThat(event.group()).isEmpty();
+            assertThat(event.text()).isEqualTo("master m4 (10.0.0.4:7101) is added: m1's host is old");
+            assertThat(event.details()).containsEntry("reason", "m1's host is old");
         });
     }
 
     @Test
-    void whatThisVersionDoesNotKnowIsRefused() {
+    void rejectsUnknownOrMalformedEntries() {
         for (String text : List.of(
                 "{\"kind\":\"group-renamed\",\"group\":\"g\"}",
                 "{\"kind\":\"paused\",\"group\":\"g\",\"by\":\"me\",\"reason\":\"r\",\"wallMillis\":1,\"forMillis\":0,\"until\":2}",

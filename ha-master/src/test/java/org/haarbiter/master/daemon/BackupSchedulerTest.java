@@ -11,9 +11,9 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.haarbiter.admin.Backup;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -41,7 +41,7 @@ class BackupSchedulerTest {
 
     private Optional<ProblemCode> checkAt(BackupScheduler scheduler, long minute) {
         minutes = minute;
-        scheduler.check(START.plusSeconds(60 * minute));
+        scheduler.backUpIfDue(START.plusSeconds(60 * minute));
         return Optional.ofNullable(scheduler.problem()).map(Problem::code);
     }
 
@@ -52,7 +52,7 @@ class BackupSchedulerTest {
     }
 
     @Test
-    void keepsTheNewestBackupsAcrossRestartsAndLeavesOtherFiles() throws IOException {
+    void retainsNewestBackupsAcrossRestartsAndIgnoresOtherFiles() throws IOException {
         Files.writeString(directory.resolve("manual.json"), "");
         for (long minute : new long[] {0, 30, 60, 61, 120}) {
             try (BackupScheduler scheduler = scheduler(directory)) {
@@ -66,7 +66,7 @@ class BackupSchedulerTest {
     }
 
     @Test
-    void anEmptyStateIsNotWritten() throws IOException {
+    void skipsEmptyState() throws IOException {
         source = backupAt(0);
         try (BackupScheduler scheduler = scheduler(directory)) {
             assertThat(checkAt(scheduler, 600)).isEmpty();
@@ -75,7 +75,7 @@ class BackupSchedulerTest {
     }
 
     @Test
-    void reportsAFailedWriteUntilOneSucceeds() throws IOException {
+    void reportsFailedWriteUntilNextSuccess() throws IOException {
         Path blocked = Files.writeString(directory.resolve("backups"), "");
         try (BackupScheduler scheduler = scheduler(blocked)) {
             assertThat(checkAt(scheduler, 0)).contains(ProblemCode.BACKUP_FAILED);
@@ -85,7 +85,7 @@ class BackupSchedulerTest {
     }
 
     @Test
-    void reportsAnOverdueBackupAfterAnIntervalWithoutQuorum() {
+    void reportsOverdueBackupAfterIntervalWithoutQuorum() {
         source = CompletableFuture.failedFuture(new IllegalStateException("no quorum"));
         try (BackupScheduler scheduler = scheduler(directory)) {
             assertThat(checkAt(scheduler, 59)).isEmpty();

@@ -13,14 +13,14 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
-import org.haarbiter.admin.Backup;
+import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.codec.StateCodec;
-import org.haarbiter.master.core.acts.Command;
+import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.raft.OfflineLog;
-import org.haarbiter.wire.FormatVersion;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,7 +58,7 @@ class DisasterRecoveryTest {
     }
 
     @Test
-    void aBadBackupIsRejectedBeforeTheDataDirectoryIsTouched() throws IOException {
+    void rejectsInvalidBackupWithoutTouchingDataDirectory() throws IOException {
         String good = Files.readString(backup("test"));
         String version = "\"formatVersion\":";
         Path otherBuild = directory.resolve("other-build.json");
@@ -93,37 +93,37 @@ class DisasterRecoveryTest {
     }
 
     @Test
-    void aRestoreKeepsThePreviousLogAndIsAuditedAboveEveryOldIndex() throws Exception {
+    void restoreKeepsPreviousLogAndIsAuditedAboveOldIndexes() throws Exception {
         Files.writeString(Files.createDirectories(data.resolve("log")).resolve("previous"), "");
         // The lost masters ran 'hactl dns repair' after the backup.
         long repairedSerial = Objects.requireNonNull(new Command.RaiseSerial(0, "bob", "repair")
-                        .judge(ClusterState.empty(), System.currentTimeMillis() - 60_000)
+                        .validate(ClusterState.empty(), System.currentTimeMillis() - 60_000)
                         .entry())
                 .applyTo(ClusterState.empty(), 8)
-                .namesIndex();
+                .dnsIndex();
         recovery.restore(backup("test"), false);
 
         try (Stream<Path> files = Files.walk(data)) {
             assertThat(files.map(Path::toString)).anyMatch(path -> path.matches(".*/replaced-[^/]*/log/previous"));
         }
         try (OfflineLog log = new OfflineLog(MasterNode.raftSettings(settings, null))) {
-            OfflineLog.End end = log.read(new OfflineLog.Reader() {
+            OfflineLog.LastEntry end = log.read(new OfflineLog.Reader() {
                 @Override
-                public void snapshot(byte[] snapshot) throws IOException {
+                public void onSnapshot(byte[] snapshot) throws IOException {
                     ClusterState state = codec.state(snapshot);
-                    AuditEvent event = state.recent().get(1);
+                    AuditEvent event = state.recentEvents().get(1);
                     assertThat(state.fleetPause()).isNotNull();
                     assertThat(event.kind()).isEqualTo("masters-restored");
                     assertThat(event.by()).isEqualTo("alice");
                     assertThat(event.index()).isGreaterThan(100_000);
-                    assertThat(state.namesIndex())
+                    assertThat(state.dnsIndex())
                             .as("the zone's serial number")
                             .isGreaterThanOrEqualTo(event.index())
                             .isGreaterThan(repairedSerial);
                 }
 
                 @Override
-                public void entry(long index, byte[] entry) {
+                public void onEntry(long index, byte[] entry) {
                     throw new AssertionError("a restored log has no entries");
                 }
             });
@@ -132,16 +132,16 @@ class DisasterRecoveryTest {
     }
 
     @Test
-    void rootLeavesTheFilesToTheOwnerOfTheEnclosingDirectory() throws Exception {
+    void restoreAsRootAssignsFilesToParentDirectoryOwner() throws Exception {
         assumeTrue(System.getProperty("user.name").equals("root"), "only root can change a file's owner");
-        int nobody = 65_534;
-        Files.setAttribute(directory, "unix:uid", nobody);
+        int nobodyUid = 65_534;
+        Files.setAttribute(directory, "unix:uid", nobodyUid);
         recovery.restore(backup("test"), false);
         try (Stream<Path> files = Files.walk(directory.resolve("master"))) {
             assertThat(files)
                     .hasSizeGreaterThan(5)
                     .allSatisfy(file ->
-                            assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(nobody));
+                            assertThat(Files.getAttribute(file, "unix:uid")).isEqualTo(nobodyUid));
         }
     }
 }

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.haarbiter.wire.FormatVersion;
+import org.haarbiter.common.protocol.FormatVersion;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -16,8 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MasterMainTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aDataDirectoryOfAnotherFormatVersionStopsTheMasterBeforeItWrites(boolean check, @TempDir Path directory)
-            throws Exception {
+    void exitsWithoutWritingOnFormatVersionMismatch(boolean check, @TempDir Path directory) throws Exception {
         int version = FormatVersion.CURRENT + 1;
         Path state = directory.resolve("state");
         Path data = Files.createDirectories(state.resolve("raft"));

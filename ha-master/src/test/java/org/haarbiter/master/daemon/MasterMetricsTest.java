@@ -18,11 +18,11 @@ class MasterMetricsTest {
     private final MasterMetrics metrics = new MasterMetrics(registry);
 
     /** Applies the events of a switch that begins at 10 s and completes 250 ms later. */
-    private void applySwitch(SortedMap<String, String> details, boolean leads) {
+    private void applySwitch(SortedMap<String, String> details, boolean isLeader) {
         List<AuditEvent> events = List.of(
-                new AuditEvent(1, 10_000, "g", 2, SwitchStep.SWITCH_STARTED.word(), "rule", "", details),
-                new AuditEvent(2, 10_250, "g", 2, SwitchStep.SWITCH_COMPLETED.word(), "arbiter", "", details));
-        metrics.applied(ClusterState.empty(), ClusterState.empty(), events, leads);
+                new AuditEvent(1, 10_000, "g", 2, SwitchStep.SWITCH_STARTED.kind(), "rule", "", details),
+                new AuditEvent(2, 10_250, "g", 2, SwitchStep.SWITCH_COMPLETED.kind(), "arbiter", "", details));
+        metrics.onApplied(ClusterState.empty(), ClusterState.empty(), events, isLeader);
     }
 
     private static SortedMap<String, String> failover(boolean lowerBound) {
@@ -53,7 +53,7 @@ class MasterMetricsTest {
     }
 
     @Test
-    void followersLogReplayAndAdoptionsCountNothing() {
+    void ignoresFollowersLogReplayAndAdoptions() {
         applySwitch(failover(false), false);
         applySwitch(new TreeMap<>(), true);
 

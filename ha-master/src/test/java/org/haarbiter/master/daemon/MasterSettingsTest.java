@@ -11,22 +11,22 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.powerdns.PowerDnsApiSettings;
 import org.haarbiter.dns.zonefile.ZoneFileSettings;
-import org.haarbiter.link.PeerRules;
-import org.haarbiter.master.admin.Role;
-import org.haarbiter.master.core.hearing.Policies;
+import org.haarbiter.master.admin.AccessRole;
+import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.state.Durability;
-import org.haarbiter.master.core.state.OnNoAcknowledger;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
-import org.haarbiter.master.names.OwnZone;
 import org.haarbiter.master.sentinel.SentinelSettings;
-import org.haarbiter.settings.SettingsException;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -35,7 +35,7 @@ class MasterSettingsTest {
             masters:
               m1: {raft: "10.0.1.11:7101", agents: "10.0.1.11:7201", admin: "10.0.1.11:7301", site: north}
             """;
-    private static final String ANSWERING = """
+    private static final String SENTINEL_MASTERS = """
             masters:
               m1: {raft: "10.0.1.11:7101", agents: "10.0.1.11:7201", admin: "10.0.1.11:7301", sentinel: "10.0.1.11:26379"}
               m2: {raft: "10.0.2.11:7101", agents: "10.0.2.11:7201", admin: "10.0.2.11:7301", sentinel: "10.0.2.11:26379"}
@@ -45,7 +45,7 @@ class MasterSettingsTest {
     @TempDir
     Path directory;
 
-    private MasterSettings read(String masters, String name, String more) throws IOException {
+    private MasterSettings read(String masters, String name, String extraYaml) throws IOException {
         Path file = directory.resolve("ha-master.yaml");
         Files.writeString(file, masters + """
                 cluster-id: members-eu
@@ -53,16 +53,16 @@ class MasterSettingsTest {
                 data-directory: raft
                 audit-file: switches.jsonl
                 timing: {profile: fast}
-                %s""".formatted(name, more));
+                %s""".formatted(name, extraYaml));
         return MasterSettings.read(file);
     }
 
-    private Policy redis(String more) throws IOException {
-        return read(MASTERS, "m1", more).decisions().policies().asynchronous();
+    private Policy redisPolicy(String extraYaml) throws IOException {
+        return read(MASTERS, "m1", extraYaml).decisions().policies().asynchronous();
     }
 
     @Test
-    void theConsolesLinksLeadToTheWebOnly() throws IOException {
+    void consoleLinksMustBeHttpUrls() throws IOException {
         assertThat(read(MASTERS, "m1", "console: {address: \"https://Arbiter.example:7301\"}")
                         .console()
                         .host())
@@ -74,30 +74,30 @@ class MasterSettingsTest {
     }
 
     @Test
-    void theSampleIsRight() throws IOException {
+    void sampleFileIsValid() throws IOException {
         String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
         Path key = directory.resolve("zone-key.yaml");
-        secret(key, "user: arbiter\npassword: \"c2VjcmV0\"\n");
+        writeSecret(key, "user: arbiter\npassword: \"c2VjcmV0\"\n");
         Path file = directory.resolve("ha-master.yaml");
         Files.writeString(file, sample.replace("/etc/ha-arbiter/zone-key.yaml", key.toString()));
         MasterSettings settings = MasterSettings.read(file);
         assertThat(settings.masters()).containsOnlyKeys("m1", "m2", "m3");
         assertThat(settings.sentinel()).isNull();
-        assertThat(settings.decisions().policies().usual()).isEqualTo(Policy.LOSSLESS);
+        assertThat(settings.decisions().policies().semiSync()).isEqualTo(Policy.LOSSLESS);
     }
 
     /** Each provider's lines as the sample has them, without its comment marks. */
     @Test
-    void theSamplesOfOtherProvidersAreRight() throws IOException {
-        secret(directory.resolve("powerdns-key"), "geheim\n");
+    void dnsProviderSamplesAreValid() throws IOException {
+        writeSecret(directory.resolve("powerdns-key"), "geheim\n");
         assertThat(dns(sample("powerdns-api").replaceAll("\n *ca-file.*", "")))
                 .isEqualTo(new PowerDnsApiSettings(
                         "db.example.",
-                        new Endpoint("10.0.9.53", 8_081),
+                        new HostPort("10.0.9.53", 8_081),
                         "localhost",
                         null,
                         "geheim",
-                        List.of(new Endpoint("10.0.9.53", 53), new Endpoint("10.0.9.54", 53))));
+                        List.of(new HostPort("10.0.9.53", 53), new HostPort("10.0.9.54", 53))));
         assertThat(dns(sample("zone-file")))
                 .isEqualTo(new ZoneFileSettings(
                         "db.example.",
@@ -106,15 +106,15 @@ class MasterSettingsTest {
                         "ns1.db.example. hostmaster.db.example.",
                         List.of("rndc", "reload", "db.example"),
                         2_000,
-                        List.of(new Endpoint("10.0.9.53", 53))));
+                        List.of(new HostPort("10.0.9.53", 53))));
     }
 
     @Test
-    void theSampleOfHooksIsRight() throws IOException {
+    void hooksSampleIsValid() throws IOException {
         Path before = Files.createFile(directory.resolve("before-switch"));
         Path after = Files.createFile(directory.resolve("after-switch"));
-        String all = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        String lines = all.substring(all.indexOf("# hooks:"), all.indexOf("\ntiming:"))
+        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
+        String lines = sample.substring(sample.indexOf("# hooks:"), sample.indexOf("\ntiming:"))
                 .replaceAll("(?m)^# ?", "")
                 .replace("/etc/ha-arbiter/hooks", directory.toString());
         assertThatThrownBy(() -> read(MASTERS, "m1", lines))
@@ -143,7 +143,7 @@ class MasterSettingsTest {
     }
 
     @Test
-    void noSettingTrustsCertificatesThatNameNoCluster() {
+    void rejectsSettingsThatTrustCertificatesWithoutClusterId() {
         for (String setting :
                 List.of("old-names: true", "agent-name: '{member}.{group}.example'", "master-name: '{name}.example'")) {
             String lines = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt, " + setting
@@ -155,40 +155,48 @@ class MasterSettingsTest {
     }
 
     @Test
-    void whoMayAskWhereServersAreIsTold() throws IOException {
-        assertThat(MasterNode.whoMayAskSentinel(read(ANSWERING, "m1", "")))
+    void warnsAboutUnauthenticatedSentinelPort() throws IOException {
+        assertThat(MasterNode.sentinelAccessProblem(read(SENTINEL_MASTERS, "m1", "")))
                 .returns(ProblemCode.ACCESS_UNRESTRICTED, Problem::code)
                 .asString()
                 .contains("sentinel-credentials-file: FILE");
-        assertThat(MasterNode.whoMayAskSentinel(read(ANSWERING, "m3", "")))
+        assertThat(MasterNode.sentinelAccessProblem(read(SENTINEL_MASTERS, "m3", "")))
                 .as("has none")
                 .isNull();
-        secret(directory.resolve("sentinel.yaml"), "user: clients\npassword: secret\n");
-        assertThat(MasterNode.whoMayAskSentinel(read(
-                        ANSWERING, "m1", "sentinel-credentials-file: " + directory.resolve("sentinel.yaml") + "\n")))
+        writeSecret(directory.resolve("sentinel.yaml"), "user: clients\npassword: secret\n");
+        assertThat(MasterNode.sentinelAccessProblem(read(
+                        SENTINEL_MASTERS,
+                        "m1",
+                        "sentinel-credentials-file: " + directory.resolve("sentinel.yaml") + "\n")))
                 .isNull();
     }
 
     @Test
-    void theSampleOfAccessIsRight() throws IOException {
-        secret(directory.resolve("tokens"), "ci operator " + "0".repeat(64) + "\n");
-        String all = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        String lines = all.substring(all.indexOf("# tls:"))
+    void accessSampleIsValid() throws IOException {
+        writeSecret(directory.resolve("tokens"), "ci operator " + "0".repeat(64) + "\n");
+        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
+        String lines = sample.substring(sample.indexOf("# tls:"))
                 .replaceAll("(?m)^# ?", "")
                 .replace("/etc/ha-arbiter", directory.toString());
         MasterSettings settings = read(MASTERS, "m1", lines);
         assertThat(Objects.requireNonNull(settings.security().tls()).rules())
-                .isEqualTo(PeerRules.USUAL.in(settings.clusterId()));
+                .isEqualTo(IdentityRules.DEFAULTS.withCluster(settings.clusterId()));
         assertThat(settings.security().access())
                 .isEqualTo(new MasterSettings.AccessSettings(
-                        new TreeMap<>(Map.of("alice", Role.ADMIN, "OU=dba", Role.OPERATOR, "prometheus", Role.VIEWER)),
+                        new TreeMap<>(Map.of(
+                                "alice",
+                                AccessRole.ADMIN,
+                                "OU=dba",
+                                AccessRole.OPERATOR,
+                                "prometheus",
+                                AccessRole.VIEWER)),
                         directory.resolve("tokens"),
                         false));
     }
 
     @Test
-    void mistakesOfAccessAreSaid() throws IOException {
-        secret(directory.resolve("tokens"), "ci root " + "0".repeat(64) + "\n");
+    void reportsAccessErrors() throws IOException {
+        writeSecret(directory.resolve("tokens"), "ci root " + "0".repeat(64) + "\n");
         String file = "tokens-file: " + directory.resolve("tokens");
         assertThatThrownBy(() -> read(MASTERS, "m1", "access: {certificates: {alice: root}, " + file + "}\n"))
                 .isInstanceOf(SettingsException.class)
@@ -206,20 +214,20 @@ class MasterSettingsTest {
     }
 
     private String sample(String provider) throws IOException {
-        String all = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
-        int from = all.lastIndexOf("# dns:", all.indexOf("#   provider: " + provider));
-        return all.substring(from, all.indexOf("\n\n", from))
+        String sample = Files.readString(Path.of("..", "conf", "ha-master.yaml"));
+        int from = sample.lastIndexOf("# dns:", sample.indexOf("#   provider: " + provider));
+        return sample.substring(from, sample.indexOf("\n\n", from))
                         .replaceAll("(?m)^# ", "")
                         .replace("/etc/ha-arbiter", directory.toString())
                 + "\n";
     }
 
     private DnsSettings dns(String lines) throws IOException {
-        return Objects.requireNonNull(read(MASTERS, "m1", lines).names()).provider();
+        return Objects.requireNonNull(read(MASTERS, "m1", lines).dns()).provider();
     }
 
     @Test
-    void allMistakesOfAProviderAreSaidAtOnceAndKeysOfOthersAreUnknown() {
+    void reportsAllProviderErrorsAndRejectsOtherProvidersKeys() {
         assertThatThrownBy(() -> dns("""
                         dns:
                           provider: powerdns-api
@@ -246,16 +254,16 @@ class MasterSettingsTest {
     }
 
     @Test
-    void whatIsntSaidOfRedisIsBoundedAndGoesOnAlone() throws IOException {
-        assertThat(redis("")).isEqualTo(Policies.ASYNCHRONOUS);
-        assertThat(redis("durability: available\n"))
+    void redisDefaultsToAsynchronousPolicy() throws IOException {
+        assertThat(redisPolicy("")).isEqualTo(DefaultPolicies.ASYNCHRONOUS);
+        assertThat(redisPolicy("durability: available\n"))
                 .as("the other groups' promise isn't theirs")
-                .isEqualTo(Policies.ASYNCHRONOUS);
+                .isEqualTo(DefaultPolicies.ASYNCHRONOUS);
     }
 
     @Test
-    void redisGroupsHaveAPromiseOfTheirOwn() throws IOException {
-        Policy policy = redis("""
+    void redisGroupsHaveSeparateDefaultPolicy() throws IOException {
+        Policy policy = redisPolicy("""
                 redis:
                   durability: bounded
                   max-lag-millis: 4000
@@ -263,32 +271,33 @@ class MasterSettingsTest {
                   on-no-acknowledger: wait
                 """);
         assertThat(policy)
-                .isEqualTo(new Policy(Durability.BOUNDED, 4_000, 65_536, OnNoAcknowledger.WAIT, Policy.USUAL_PRIORITY));
-        assertThat(redis("redis: {durability: available}\n").durability()).isEqualTo(Durability.AVAILABLE);
+                .isEqualTo(new Policy(
+                        Durability.BOUNDED, 4_000, 65_536, NoSyncReplicaPolicy.WAIT, Policy.DEFAULT_PRIORITY));
+        assertThat(redisPolicy("redis: {durability: available}\n").durability()).isEqualTo(Durability.AVAILABLE);
         assertThat(read(MASTERS, "m1", "redis: {durability: available}\n")
                         .decisions()
                         .policies()
-                        .usual())
+                        .semiSync())
                 .isEqualTo(Policy.LOSSLESS);
     }
 
     @Test
-    void noGroupOfRedisIsLosslessAndAllMistakesAreSaidAtOnce() {
-        assertThatThrownBy(() -> redis("redis: {durability: lossless, max-lag: 5}\n"))
+    void rejectsLosslessRedisAndReportsAllErrors() {
+        assertThatThrownBy(() -> redisPolicy("redis: {durability: lossless, max-lag: 5}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("redis.durability")
                 .hasMessageContaining("can't be lossless (must be bounded or available)")
                 .hasMessageContaining("max-lag");
-        assertThatThrownBy(() -> redis("redis: {durability: bounded, max-lag-millis: 100}\n"))
+        assertThatThrownBy(() -> redisPolicy("redis: {durability: bounded, max-lag-millis: 100}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("redis.max-lag-millis")
                 .hasMessageContaining("must be at least");
     }
 
     @Test
-    void aZoneThatTheMastersAnswerForHasServersNamesAndRegions() throws IOException {
+    void parsesEmbeddedDnsServersAndRegions() throws IOException {
         Files.writeString(directory.resolve("regions"), "10.1.0.0/16 north\n");
-        OwnZone own = Objects.requireNonNull(
+        EmbeddedDnsSettings embedded = Objects.requireNonNull(
                 Objects.requireNonNull(read(MASTERS, "m1", """
                         dns:
                           provider: embedded
@@ -301,15 +310,15 @@ class MasterSettingsTest {
                             zones: {db.example: {}}
                             regions: [north]
                             regions-file: regions
-                        """).names()).own());
-        assertThat(own.zone()).isEqualTo("db.example.");
-        assertThat(own.servers()).containsExactly(new Endpoint("10.0.1.11", 53), new Endpoint("10.0.9.53", 53));
-        assertThat(own.nameServers()).containsEntry("ns1", List.of("10.0.1.11"));
-        assertThat(own.sitesByRegion()).containsEntry("north", List.of("a", "b"));
+                        """).dns()).embedded());
+        assertThat(embedded.zone()).isEqualTo("db.example.");
+        assertThat(embedded.servers()).containsExactly(new HostPort("10.0.1.11", 53), new HostPort("10.0.9.53", 53));
+        assertThat(embedded.nameServers()).containsEntry("ns1", List.of("10.0.1.11"));
+        assertThat(embedded.sitesByRegion()).containsEntry("north", List.of("a", "b"));
     }
 
     @Test
-    void allMistakesOfAZoneThatTheMastersAnswerForAreSaidAtOnce() {
+    void reportsAllEmbeddedDnsErrors() {
         assertThatThrownBy(() -> read(MASTERS, "m1", """
                         dns:
                           provider: embedded
@@ -329,55 +338,55 @@ class MasterSettingsTest {
     }
 
     @Test
-    void sentinelsClientsAreAnsweredByThoseWhoHaveAnAddressForThem() throws IOException {
+    void onlyMastersWithSentinelAddressServeSentinel() throws IOException {
         SentinelSettings settings =
-                Objects.requireNonNull(read(ANSWERING, "m1", "").sentinel());
+                Objects.requireNonNull(read(SENTINEL_MASTERS, "m1", "").sentinel());
         assertThat(settings.masters())
                 .containsOnlyKeys("m1", "m2")
-                .containsEntry("m2", new Endpoint("10.0.2.11", 26_379));
+                .containsEntry("m2", new HostPort("10.0.2.11", 26_379));
         assertThat(settings.credentials()).isNull();
-        assertThat(read(ANSWERING, "m3", "").sentinel()).isNull();
+        assertThat(read(SENTINEL_MASTERS, "m3", "").sentinel()).isNull();
     }
 
     @Test
-    void whatSentinelsClientsMustKnowIsInAFileOfItsOwnersOnly() throws IOException {
+    void sentinelCredentialsFileMustBeOwnerOnly() throws IOException {
         Path file = directory.resolve("sentinel.yaml");
-        secret(file, "user: default\npassword: hidden\n");
+        writeSecret(file, "user: default\npassword: hidden\n");
         String line = "sentinel-credentials-file: sentinel.yaml\n";
         SentinelSettings settings =
-                Objects.requireNonNull(read(ANSWERING, "m1", line).sentinel());
+                Objects.requireNonNull(read(SENTINEL_MASTERS, "m1", line).sentinel());
         assertThat(settings.credentials()).isNotNull();
         assertThat(settings.toString()).doesNotContain("hidden");
         Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
-        assertThatThrownBy(() -> read(ANSWERING, "m1", "sentinel-credentials-file: sentinel.yaml\n"))
+        assertThatThrownBy(() -> read(SENTINEL_MASTERS, "m1", "sentinel-credentials-file: sentinel.yaml\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("sentinel-credentials-file");
     }
 
     @Test
-    void anAddressStandsOnce() {
-        assertThatThrownBy(() -> read(ANSWERING.replace("10.0.2.11:26379", "10.0.1.11:26379"), "m1", ""))
+    void rejectsDuplicateAddress() {
+        assertThatThrownBy(() -> read(SENTINEL_MASTERS.replace("10.0.2.11:26379", "10.0.1.11:26379"), "m1", ""))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("10.0.1.11:26379")
                 .hasMessageContaining("every address may stand once in masters");
     }
 
-    private static void secret(Path file, String text) throws IOException {
+    private static void writeSecret(Path file, String text) throws IOException {
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         Files.writeString(file, text);
     }
 
     @Test
-    void anEvenNumberOfMastersIsRejectedOnlyForFounding() throws IOException {
-        String four =
-                ANSWERING + "  m4: {raft: \"10.0.4.11:7101\", agents: \"10.0.4.11:7201\", admin: \"10.0.4.11:7301\"}\n";
-        assertThatThrownBy(() -> read(four, "m1", ""))
+    void rejectsEvenMasterCountOnlyAtBootstrap() throws IOException {
+        String fourMasters = SENTINEL_MASTERS
+                + "  m4: {raft: \"10.0.4.11:7101\", agents: \"10.0.4.11:7201\", admin: \"10.0.4.11:7301\"}\n";
+        assertThatThrownBy(() -> read(fourMasters, "m1", ""))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("4 masters (must be 1, 3 or 5 to found");
-        Path data = read(four, "m4", "join: true").storage().dataDirectory();
+        Path data = read(fourMasters, "m4", "join: true").storage().dataDirectory();
 
         Files.writeString(Files.createDirectories(data).resolve("identity"), "format 1\n");
 
-        assertThat(read(four, "m1", "").masters()).hasSize(4);
+        assertThat(read(fourMasters, "m1", "").masters()).hasSize(4);
     }
 }

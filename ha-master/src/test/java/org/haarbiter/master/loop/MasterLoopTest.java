@@ -4,64 +4,64 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Masters;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Heartbeat;
-import org.haarbiter.words.Problem;
 import org.junit.jupiter.api.Test;
 
 class MasterLoopTest {
-    private final CountDownLatch decisions = new CountDownLatch(50);
+    private final CountDownLatch ticks = new CountDownLatch(50);
 
-    private final class Counting implements MasterLoop.Observer {
+    private final class TickCounter implements MasterLoop.Observer {
         @Override
-        public void applied(ClusterState before, ClusterState after) {}
-
-        @Override
-        public void leading(boolean leading, long term, ClusterState state) {}
+        public void onApplied(ClusterState before, ClusterState after) {}
 
         @Override
-        public void tick(Arbiter arbiter, long nowNanos) {
-            decisions.countDown();
+        public void onLeadershipChanged(boolean isLeader, long term, ClusterState state) {}
+
+        @Override
+        public void onTick(Arbiter arbiter, long nowNanos) {
+            ticks.countDown();
         }
 
         @Override
-        public void refused(Heartbeat heartbeat, Problem problem) {}
+        public void onHeartbeatRejected(Heartbeat heartbeat, Problem problem) {}
 
         @Override
-        public void fault(String sentence, Throwable cause) {}
+        public void onFatalError(String message, Throwable cause) {}
     }
 
     /** Whoever gets an answer asks again at once, so that there is always a question. */
-    private static void lookAgain(MasterLoop loop) {
-        var unused = loop.look(arbiter -> {
+    private static void readContinuously(MasterLoop loop) {
+        var unused = loop.queryLowPriority(arbiter -> {
                     long end = System.nanoTime() + 3_000_000;
                     while (System.nanoTime() - end < 0) {
                         Thread.onSpinWait();
                     }
                     return true;
                 })
-                .thenRun(() -> lookAgain(loop));
+                .thenRun(() -> readContinuously(loop));
     }
 
     @Test
-    void whoeverLooksAllTheTimeKeepsNoDecisionBack() throws InterruptedException {
+    void continuousReadsDoNotStarveDecisions() throws InterruptedException {
         try (MasterLoop loop = new MasterLoop(
-                RehearsalTest.LIMITS,
-                Masters.ALONE,
-                new MasterLoop.Pace(5, 1, 1),
+                WarmupTest.TIMEOUTS,
+                Masters.SINGLE,
+                new MasterLoop.Intervals(5, 1, 1),
                 new StateCodec(),
                 Ticker.SYSTEM,
                 System::currentTimeMillis,
-                new Counting())) {
+                new TickCounter())) {
             loop.start();
             for (int i = 0; i < 20; i++) {
-                lookAgain(loop);
+                readContinuously(loop);
             }
-            assertThat(decisions.await(60, TimeUnit.SECONDS)).isTrue();
+            assertThat(ticks.await(60, TimeUnit.SECONDS)).isTrue();
         }
     }
 }

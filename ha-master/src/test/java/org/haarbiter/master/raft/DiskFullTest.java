@@ -2,7 +2,7 @@ package org.haarbiter.master.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.haarbiter.master.raft.RaftCluster.LIMIT;
+import static org.haarbiter.master.raft.RaftCluster.TIMEOUT;
 import static org.haarbiter.master.raft.RaftCluster.await;
 
 import java.io.IOException;
@@ -25,9 +25,9 @@ class DiskFullTest {
 
     private static void run(String... command) throws IOException, InterruptedException {
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
-        String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         if (process.waitFor() != 0) {
-            throw new IOException(String.join(" ", command) + ": " + said);
+            throw new IOException(String.join(" ", command) + ": " + output);
         }
     }
 
@@ -37,13 +37,13 @@ class DiskFullTest {
             while (true) {
                 out.write(block);
             }
-        } catch (IOException full) {
-            assertThat(full).hasMessageContaining("No space");
+        } catch (IOException noSpace) {
+            assertThat(noSpace).hasMessageContaining("No space");
         }
     }
 
     @Test
-    void theMemberStopsAndSaysWhyAndTheOthersGoOn() throws Exception {
+    void memberWithFullDiskStopsWithReasonWhileOthersContinue() throws Exception {
         Assumptions.assumeTrue(
                 "root".equals(System.getProperty("user.name")), "needs root, to mount a tmpfs of its own");
         RaftCluster cluster = RaftCluster.of(3, root, UnaryOperator.identity());
@@ -54,44 +54,44 @@ class DiskFullTest {
             Assumptions.abort("needs CAP_SYS_ADMIN, to mount a tmpfs: " + e.getMessage());
         }
         try (cluster) {
-            fillTheDiskOf(cluster.get(0), mount, cluster);
+            runDiskFullScenario(cluster.get(0), mount, cluster);
         } finally {
             run("umount", mount.toString());
         }
     }
 
-    private static void fillTheDiskOf(Member full, Path mount, RaftCluster cluster) throws Exception {
+    private static void runDiskFullScenario(Member victim, Path mount, RaftCluster cluster) throws Exception {
         // The full one last: the first loads the native library from its directory, which then can't be unmounted.
         for (int i = 2; i >= 0; i--) {
             cluster.get(i).start();
         }
         Member leader = cluster.awaitLeader();
-        if (leader != full) {
-            leader.node().transferLeadership(full.address()).get(LIMIT.toSeconds(), TimeUnit.SECONDS);
-            assertThat(cluster.awaitLeader()).isSameAs(full);
+        if (leader != victim) {
+            leader.node().transferLeadership(victim.address()).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            assertThat(cluster.awaitLeader()).isSameAs(victim);
         }
         fill(mount.resolve("filler"));
         String large = "x".repeat(100_000);
-        for (int i = 0; full.state.fault.get() == null && i < 1000; i++) {
-            CompletableFuture<Long> entry = full.propose(large + i);
+        for (int i = 0; victim.state.fatalError.get() == null && i < 1000; i++) {
+            CompletableFuture<Long> entry = victim.propose(large + i);
             await("an answer", entry::isDone);
         }
-        await("the fault", () -> full.state.fault.get() != null);
-        assertThat(full.state.fault.get())
+        await("the fault", () -> victim.state.fatalError.get() != null);
+        assertThat(victim.state.fatalError.get())
                 .contains("the disk of " + mount + " is full or read-only")
                 .contains("free space");
-        Member next = cluster.awaitAnyLeaderBut(full);
-        next.propose("goes on").get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+        Member newLeader = cluster.awaitLeaderOtherThan(victim);
+        newLeader.propose("goes on").get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
 
-        full.stop();
+        victim.stop();
         fill(mount.resolve("filler-2")); // the storage gave some blocks back when it was closed
-        assertThatThrownBy(full::start)
+        assertThatThrownBy(victim::start)
                 .isInstanceOf(RaftStartException.class)
                 .hasMessageContaining("is full or read-only");
-        full.node = null;
+        victim.node = null;
         Files.delete(mount.resolve("filler"));
         Files.delete(mount.resolve("filler-2"));
-        full.start();
-        cluster.awaitAllHave(next.state.words());
+        victim.start();
+        cluster.awaitReplicated(newLeader.state.values());
     }
 }

@@ -7,13 +7,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.junit.jupiter.api.Test;
 
 class DiskMonitorTest {
     @Test
-    void aProbeIsReportedFromItsTimeoutUntilItReturns() {
+    void reportsStalledProbeFromTimeoutUntilItReturns() {
         AtomicLong nanos = new AtomicLong();
         AtomicBoolean probing = new AtomicBoolean();
         CompletableFuture<Void> synced = new CompletableFuture<>();

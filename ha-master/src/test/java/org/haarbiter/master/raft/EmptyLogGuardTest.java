@@ -3,13 +3,13 @@ package org.haarbiter.master.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class EmptyLogGuardTest {
-    private static final Endpoint FIRST = new Endpoint("10.0.0.1", 7101);
-    private static final Endpoint SECOND = new Endpoint("10.0.0.2", 7101);
+    private static final HostPort FIRST = new HostPort("10.0.0.1", 7101);
+    private static final HostPort SECOND = new HostPort("10.0.0.2", 7101);
 
     @ParameterizedTest(name = "{0}")
     @CsvSource({
@@ -19,13 +19,13 @@ class EmptyLogGuardTest {
         "a candidate that lags, 5, 9, 5, false",
         "a majority that can elect without this vote, 5, 9, 9, false"
     })
-    void anEmptyMasterVotesOnlyOnceAllHaveReported(
+    void emptyMasterVotesOnlyAfterAllPeersReport(
             String name, long first, long second, long candidate, boolean allowed) {
         EmptyLogGuard guard = new EmptyLogGuard(List.of(FIRST, SECOND));
-        guard.reported(FIRST, first);
+        guard.recordLastIndex(FIRST, first);
         assertThat(guard.allowsVote(candidate)).as(name).isFalse();
 
-        guard.reported(SECOND, second);
+        guard.recordLastIndex(SECOND, second);
         assertThat(guard.allowsVote(candidate)).as(name).isEqualTo(allowed);
 
         guard.release();

@@ -5,50 +5,50 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.wire.GenerationAnswer;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.GenerationAnswer;
 import org.junit.jupiter.api.Test;
 
 class GenerationGuardTest {
     private final List<String> events = new ArrayList<>();
     private final GenerationGuard guard = new GenerationGuard(new GenerationGuard.Listener() {
         @Override
-        public void joined(long generation) {
+        public void onJoined(long generation) {
             events.add("joined " + generation);
         }
 
         @Override
-        public void superseded(Endpoint peer, long generation) {
+        public void onSuperseded(HostPort peer, long generation) {
             events.add("superseded by " + generation);
         }
     });
 
-    private void reported(long generation) {
-        guard.reported(
-                new Endpoint("127.0.0.1", 7101),
+    private void peerReports(long generation) {
+        guard.onPeerResponse(
+                new HostPort("127.0.0.1", 7101),
                 GenerationAnswer.newBuilder().setGeneration(generation).build());
     }
 
     @Test
-    void aMasterWithALogAcceptsRaftRequestsOnlyFromItsGeneration() throws IOException {
-        guard.stored(5);
-        guard.opened(false);
+    void masterWithLogAcceptsRequestsOnlyFromSameGeneration() throws IOException {
+        guard.setGeneration(5);
+        guard.onLogOpened(false);
         for (PeerMessage request : List.of(PeerMessage.VOTE, PeerMessage.APPEND, PeerMessage.INSTALL_SNAPSHOT)) {
             assertThat(guard.admits(request, 4)).isFalse();
             assertThat(guard.admits(request, 5)).isTrue();
             assertThat(guard.admits(request, 6)).isFalse();
         }
         assertThat(guard.admits(PeerMessage.LAST_INDEX, 0)).isTrue();
-        reported(4);
-        reported(5);
-        reported(6);
+        peerReports(4);
+        peerReports(5);
+        peerReports(6);
         assertThat(events).containsExactly("superseded by 6");
     }
 
     @Test
-    void anEmptyMasterJoinsTheGenerationOfItsFirstLeader() throws IOException {
-        guard.opened(true);
-        reported(6);
+    void emptyMasterJoinsGenerationOfFirstLeader() throws IOException {
+        guard.onLogOpened(true);
+        peerReports(6);
         assertThat(guard.admits(PeerMessage.VOTE, 7)).isTrue();
         assertThat(guard.admits(PeerMessage.APPEND, 6)).isTrue();
         assertThat(guard.admits(PeerMessage.APPEND, 7)).isFalse();

@@ -3,7 +3,7 @@ package org.haarbiter.master.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.haarbiter.master.raft.RaftCluster.LIMIT;
+import static org.haarbiter.master.raft.RaftCluster.TIMEOUT;
 import static org.haarbiter.master.raft.RaftCluster.await;
 import static org.haarbiter.master.raft.RaftCluster.proposeAll;
 
@@ -21,9 +21,9 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.raft.RaftCluster.Member;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -32,30 +32,30 @@ class JraftNodeTest {
     @TempDir
     Path root;
 
-    private static void done(CompletableFuture<?> future) throws Exception {
-        future.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+    private static void awaitDone(CompletableFuture<?> future) throws Exception {
+        future.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
 
-    private static void refused(CompletableFuture<?> future) {
-        assertThatThrownBy(() -> done(future))
+    private static void assertNotLeader(CompletableFuture<?> future) {
+        assertThatThrownBy(() -> awaitDone(future))
                 .isInstanceOf(ExecutionException.class)
                 .hasCauseInstanceOf(NotLeaderException.class);
     }
 
     @Test
-    void threeNodesApplyTheSameEntriesInTheSameOrder() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void allNodesApplyEntriesInSameOrder() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member leader = cluster.awaitLeader();
-            List<String> words = proposeAll(leader, "word-", 300);
-            cluster.awaitAllHave(words);
+            List<String> values = proposeAll(leader, "word-", 300);
+            cluster.awaitReplicated(values);
             assertThat(leader.node().members()).hasSize(3).contains(leader.address());
         }
     }
 
     @Test
-    void twoOfThreeElectALeader() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
-            cluster.awaitAllHave(proposeAll(cluster.awaitLeader(), "founded-", 1));
+    void twoOfThreeNodesElectLeader() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
+            cluster.awaitReplicated(proposeAll(cluster.awaitLeader(), "founded-", 1));
             cluster.running().forEach(Member::stop);
             cluster.get(0).start();
             cluster.get(1).start();
@@ -64,10 +64,10 @@ class JraftNodeTest {
     }
 
     @Test
-    void twoEmptyMembersDoNotOutvoteTheOneWithTheLog() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, s -> s.withElection(600, 300))) {
-            List<String> words = proposeAll(cluster.awaitLeader(), "word-", 3);
-            cluster.awaitAllHave(words);
+    void emptyMembersDoNotOutvoteMemberWithLog() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withElection(600, 300))) {
+            List<String> values = proposeAll(cluster.awaitLeader(), "word-", 3);
+            cluster.awaitReplicated(values);
             cluster.running().forEach(Member::stop);
             for (Member emptied : List.of(cluster.get(0), cluster.get(1))) {
                 Files.move(
@@ -77,11 +77,11 @@ class JraftNodeTest {
             }
             await(
                     "the two are connected",
-                    () -> cluster.get(0).node().reaches(cluster.get(1).address()));
-            long connected = System.nanoTime();
+                    () -> cluster.get(0).node().isConnected(cluster.get(1).address()));
+            long connectedNanos = System.nanoTime();
             await("several election timeouts have passed", () -> {
                 assertThat(cluster.get(0).node().leader()).isNull();
-                return System.nanoTime() - connected > TimeUnit.SECONDS.toNanos(2);
+                return System.nanoTime() - connectedNanos > TimeUnit.SECONDS.toNanos(2);
             });
             assertThat(cluster.get(0).node().emptyLogProblem())
                     .extracting(Problem::code)
@@ -89,26 +89,26 @@ class JraftNodeTest {
 
             cluster.get(2).start();
 
-            cluster.awaitAllHave(words);
+            cluster.awaitReplicated(values);
             cluster.get(2).stop();
-            assertThat(cluster.awaitLeader().state.words()).isEqualTo(words);
+            assertThat(cluster.awaitLeader().state.values()).isEqualTo(values);
         }
     }
 
     @Test
-    void nothingAcknowledgedIsLostWithTheLeader() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void acknowledgedEntriesSurviveLeaderLoss() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             AtomicInteger unacknowledged = new AtomicInteger();
             List<String> acknowledged = Collections.synchronizedList(new ArrayList<>());
             AtomicBoolean stop = new AtomicBoolean();
             Thread client = new Thread(() -> {
                 for (int i = 0; !stop.get(); i++) {
-                    String word = "word-" + i;
+                    String value = "word-" + i;
                     for (Member member : cluster.running()) {
                         if (member.state.leadingTerm() >= 0) {
                             try {
-                                member.propose(word).get(2, TimeUnit.SECONDS);
-                                acknowledged.add(word);
+                                member.propose(value).get(2, TimeUnit.SECONDS);
+                                acknowledged.add(value);
                                 break;
                             } catch (InterruptedException | ExecutionException | TimeoutException e) {
                                 unacknowledged.incrementAndGet(); // such a word may or may not be there
@@ -120,92 +120,92 @@ class JraftNodeTest {
             client.start();
             await("entries flow", () -> acknowledged.size() > 50);
             Member first = cluster.awaitLeader();
-            first.node().transport().cut();
-            Member second = cluster.awaitAnyLeaderBut(first);
+            first.node().transport().isolate();
+            Member second = cluster.awaitLeaderOtherThan(first);
             stop.set(true);
-            client.join(LIMIT.toMillis());
+            client.join(TIMEOUT.toMillis());
             assertThat(client.isAlive()).isFalse();
             assertThat(unacknowledged.get()).isPositive();
             first.stop();
 
-            done(second.propose("after"));
-            assertThat(second.state.words()).containsAll(acknowledged).endsWith("after");
+            awaitDone(second.propose("after"));
+            assertThat(second.state.values()).containsAll(acknowledged).endsWith("after");
             first.start();
-            cluster.awaitAllHave(second.state.words());
+            cluster.awaitReplicated(second.state.values());
         }
     }
 
     @Test
-    void anEntryOfAnOldTermIsRefused() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void rejectsEntryOfOldTerm() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member first = cluster.awaitLeader();
             Member second = cluster.follower();
             long oldTerm = first.state.leadingTerm();
-            refused(second.node().propose("follower".getBytes(UTF_8), oldTerm));
+            assertNotLeader(second.node().propose("follower".getBytes(UTF_8), oldTerm));
 
-            done(first.node().transferLeadership(second.address()));
+            awaitDone(first.node().transferLeadership(second.address()));
             assertThat(cluster.awaitLeader()).isSameAs(second);
-            refused(first.node().propose("deposed".getBytes(UTF_8), oldTerm));
-            done(second.node().transferLeadership(first.address()));
+            assertNotLeader(first.node().propose("deposed".getBytes(UTF_8), oldTerm));
+            awaitDone(second.node().transferLeadership(first.address()));
             assertThat(cluster.awaitLeader()).isSameAs(first);
 
             assertThat(first.state.leadingTerm()).isGreaterThan(oldTerm);
-            refused(first.node().propose("old term".getBytes(UTF_8), oldTerm));
-            refused(first.node().confirmLeadership(oldTerm));
-            done(first.propose("new term"));
-            cluster.awaitAllHave(List.of("new term"));
+            assertNotLeader(first.node().propose("old term".getBytes(UTF_8), oldTerm));
+            assertNotLeader(first.node().confirmLeadership(oldTerm));
+            awaitDone(first.propose("new term"));
+            cluster.awaitReplicated(List.of("new term"));
         }
     }
 
     @Test
-    void aFollowerKnowsWhetherItHasCaughtUp() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void followerCatchesUpOnlyWithQuorum() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member leader = cluster.awaitLeader();
             Member follower = cluster.follower();
             for (int i = 0; i < 20; i++) {
-                done(leader.propose("word-" + i));
-                done(follower.node().catchUp());
-                assertThat(follower.state.words()).contains("word-" + i);
-                done(leader.node().catchUp());
+                awaitDone(leader.propose("word-" + i));
+                awaitDone(follower.node().catchUp());
+                assertThat(follower.state.values()).contains("word-" + i);
+                awaitDone(leader.node().catchUp());
             }
-            follower.node().transport().cut();
-            assertThatThrownBy(() -> follower.node().catchUp().get(LIMIT.toSeconds(), TimeUnit.SECONDS))
+            follower.node().transport().isolate();
+            assertThatThrownBy(() -> follower.node().catchUp().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                     .isInstanceOf(ExecutionException.class);
         }
     }
 
     @Test
-    void onlyTheLeaderOfTheTermIsConfirmed() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void confirmsOnlyLeaderOfCurrentTerm() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member leader = cluster.awaitLeader();
             long term = leader.state.leadingTerm();
-            done(leader.node().confirmLeadership(term));
-            refused(leader.node().confirmLeadership(term + 1));
-            refused(cluster.follower().node().confirmLeadership(term));
+            awaitDone(leader.node().confirmLeadership(term));
+            assertNotLeader(leader.node().confirmLeadership(term + 1));
+            assertNotLeader(cluster.follower().node().confirmLeadership(term));
 
-            leader.node().transport().cut();
+            leader.node().transport().isolate();
             // From the cut on it must never be confirmed, though for a while it still believes that it leads.
-            assertThatThrownBy(() -> done(leader.node().confirmLeadership(term)))
+            assertThatThrownBy(() -> awaitDone(leader.node().confirmLeadership(term)))
                     .isInstanceOf(ExecutionException.class);
-            Member next = cluster.awaitAnyLeaderBut(leader);
-            done(next.node().confirmLeadership(next.state.leadingTerm()));
-            assertThatThrownBy(() -> done(leader.node().confirmLeadership(term)))
+            Member newLeader = cluster.awaitLeaderOtherThan(leader);
+            awaitDone(newLeader.node().confirmLeadership(newLeader.state.leadingTerm()));
+            assertThatThrownBy(() -> awaitDone(leader.node().confirmLeadership(term)))
                     .isInstanceOf(ExecutionException.class);
 
             leader.node().transport().heal();
-            assertThat(cluster.awaitLeader()).isSameAs(next);
-            refused(leader.node().confirmLeadership(term));
+            assertThat(cluster.awaitLeader()).isSameAs(newLeader);
+            assertNotLeader(leader.node().confirmLeadership(term));
             leader.node().close();
-            refused(leader.node().confirmLeadership(term));
-            refused(leader.node().propose("closed".getBytes(UTF_8), term));
+            assertNotLeader(leader.node().confirmLeadership(term));
+            assertNotLeader(leader.node().propose("closed".getBytes(UTF_8), term));
         }
     }
 
     @Test
-    void aRestartReplaysToTheSameState() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, s -> s.withSnapshots(600, 40))) {
-            List<String> words = proposeAll(cluster.awaitLeader(), "word-", 100);
-            cluster.awaitAllHave(words);
+    void restartReplaysToSameState() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withSnapshots(600, 40))) {
+            List<String> values = proposeAll(cluster.awaitLeader(), "word-", 100);
+            cluster.awaitReplicated(values);
             // One that fell behind on a busy machine gets the leader's instead of saving its own.
             await(
                     "snapshots",
@@ -217,131 +217,134 @@ class JraftNodeTest {
                 member.start();
             }
             cluster.awaitLeader();
-            cluster.awaitAllHave(words);
+            cluster.awaitReplicated(values);
         }
     }
 
     @Test
-    void aMemberThatWasAwayCatchesUpBySnapshot() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, s -> s.withSnapshots(600, 100))) {
+    void laggingMemberCatchesUpFromSnapshot() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withSnapshots(600, 100))) {
             Member leader = cluster.awaitLeader();
-            Member away = cluster.follower();
-            List<String> words = new ArrayList<>(proposeAll(leader, "before-", 5));
-            cluster.awaitAllHave(words);
-            away.kill();
+            Member offline = cluster.follower();
+            List<String> values = new ArrayList<>(proposeAll(leader, "before-", 5));
+            cluster.awaitReplicated(values);
+            offline.kill();
             for (int round = 1; round <= 4; round++) {
-                words.addAll(proposeAll(leader, "round-" + round + "-", 110));
+                values.addAll(proposeAll(leader, "round-" + round + "-", 110));
                 while (leader.state.snapshotsSaved.get() < round) {
-                    words.addAll(proposeAll(leader, "round-" + round + "-" + words.size() + "-", 1));
+                    values.addAll(proposeAll(leader, "round-" + round + "-" + values.size() + "-", 1));
                 }
             }
-            away.start();
-            cluster.awaitAllHave(words);
-            assertThat(away.state.snapshotsLoaded.get()).isPositive();
-            words.addAll(proposeAll(leader, "after-", 5));
-            cluster.awaitAllHave(words);
+            offline.start();
+            cluster.awaitReplicated(values);
+            assertThat(offline.state.snapshotsLoaded.get()).isPositive();
+            values.addAll(proposeAll(leader, "after-", 5));
+            cluster.awaitReplicated(values);
         }
     }
 
     @Test
-    void membersComeAndGoWhileEntriesFlow() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void addsAndRemovesMembersUnderLoad() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member leader = cluster.awaitLeader();
             Member leaving = cluster.follower();
             List<String> acknowledged = Collections.synchronizedList(new ArrayList<>());
             AtomicBoolean stop = new AtomicBoolean();
             CompletableFuture<Void> client = CompletableFuture.runAsync(() -> {
                 for (int i = 0; !stop.get(); i++) {
-                    String word = "word-" + i;
-                    leader.propose(word)
-                            .orTimeout(LIMIT.toSeconds(), TimeUnit.SECONDS)
+                    String value = "word-" + i;
+                    leader.propose(value)
+                            .orTimeout(TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                             .join();
-                    acknowledged.add(word);
+                    acknowledged.add(value);
                 }
             });
-            Member fourth = cluster.joining();
+            Member fourth = cluster.newJoiningMember();
             fourth.start();
-            done(leader.node().addMember(fourth.address()));
+            awaitDone(leader.node().addMember(fourth.address()));
             assertThat(leader.node().members()).hasSize(4).contains(fourth.address());
-            done(leader.node().removeMember(leaving.address()));
+            awaitDone(leader.node().removeMember(leaving.address()));
             assertThat(leader.node().members()).hasSize(3).doesNotContain(leaving.address());
-            int soFar = acknowledged.size();
-            await("entries flow", () -> acknowledged.size() > soFar + 20);
+            int countBefore = acknowledged.size();
+            await("entries flow", () -> acknowledged.size() > countBefore + 20);
             stop.set(true);
-            done(client);
+            awaitDone(client);
             leaving.stop();
-            cluster.awaitAllHave(acknowledged);
+            cluster.awaitReplicated(acknowledged);
         }
     }
 
     @Test
-    void aMemberThatIsNotThereIsNotAdded() throws Exception {
+    void rejectsAddingUnreachableMember() throws Exception {
         // The leader gives it up after some election timeouts.
-        try (RaftCluster cluster = RaftCluster.started(3, root, s -> s.withElection(1_000, 700))) {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withElection(1_000, 700))) {
             Member leader = cluster.awaitLeader();
-            assertThatThrownBy(() -> done(leader.node().addMember(RaftCluster.freeAddress())))
+            assertThatThrownBy(() -> awaitDone(leader.node().addMember(RaftCluster.freeAddress())))
                     .hasMessageContaining("can't be reached");
             assertThat(leader.node().members()).hasSize(3);
         }
     }
 
     @Test
-    void aLeaderMayRemoveItself() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void leaderCanRemoveItself() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member leader = cluster.awaitLeader();
-            done(leader.node().removeMember(leader.address()));
-            Member next = cluster.awaitAnyLeaderBut(leader);
+            awaitDone(leader.node().removeMember(leader.address()));
+            Member newLeader = cluster.awaitLeaderOtherThan(leader);
             leader.stop();
-            done(next.propose("word"));
-            assertThat(next.node().members()).hasSize(2);
+            awaitDone(newLeader.propose("word"));
+            assertThat(newLeader.node().members()).hasSize(2);
         }
     }
 
     @Test
-    void anEntryThatCantBeAppliedStopsTheNode() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void applyFailureStopsNode() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             Member leader = cluster.awaitLeader();
             proposeAll(leader, "word-", 3);
-            CompletableFuture<Long> poison = leader.propose(WordState.POISON);
-            assertThatThrownBy(() -> done(poison)).isInstanceOf(ExecutionException.class);
-            await("the fault", () -> leader.state.fault.get() != null);
-            assertThat(leader.state.fault.get()).contains("can't be applied").contains(WordState.POISON);
-            assertThat(leader.state.words()).hasSize(3);
+            CompletableFuture<Long> poison = leader.propose(RecordingLogListener.POISON);
+            assertThatThrownBy(() -> awaitDone(poison)).isInstanceOf(ExecutionException.class);
+            await("the fault", () -> leader.state.fatalError.get() != null);
+            assertThat(leader.state.fatalError.get())
+                    .contains("can't be applied")
+                    .contains(RecordingLogListener.POISON);
+            assertThat(leader.state.values()).hasSize(3);
         }
     }
 
     @Test
-    void anEntryThatIsTooLargeIsRefusedAtOnce() throws Exception {
-        JraftNode node =
-                new JraftNode(RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root), new WordState());
-        assertThatThrownBy(() -> done(node.propose(new byte[JraftNode.MOST_ENTRY_BYTES + 1], 1)))
+    void rejectsOversizedEntryImmediately() throws Exception {
+        JraftNode node = new JraftNode(
+                RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root), new RecordingLogListener());
+        assertThatThrownBy(() -> awaitDone(node.propose(new byte[JraftNode.MAX_ENTRY_BYTES + 1], 1)))
                 .hasMessageContaining("1048577");
-        refused(node.propose(new byte[1], 1));
+        assertNotLeader(node.propose(new byte[1], 1));
         node.close();
     }
 
     @Test
-    void theLeaderKnowsAFollowersProblemsWhileTheyLast() throws Exception {
-        try (RaftCluster cluster = RaftCluster.started(3, root, UnaryOperator.identity())) {
+    void leaderTracksFollowerProblemsUntilCleared() throws Exception {
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, UnaryOperator.identity())) {
             PeerProblemPoller poller =
                     new PeerProblemPoller(cluster.awaitLeader().node(), address -> "m" + address.port());
             Member follower = cluster.follower();
             Problem stalled = Problem.critical(ProblemCode.MASTER_DISK_STALLED, "The disk is hung.", "Check it.");
-            List<Problem> named = List.of(stalled.about("m" + follower.address().port()));
+            List<Problem> expected =
+                    List.of(stalled.withSubject("m" + follower.address().port()));
             AtomicLong clock = new AtomicLong();
-            Supplier<List<Problem>> polled = () -> {
+            Supplier<List<Problem>> poll = () -> {
                 poller.tick(clock.addAndGet(TimeUnit.SECONDS.toNanos(1)));
                 return poller.problems();
             };
 
             follower.problems = List.of(stalled);
-            await("the problem is reported", () -> polled.get().equals(named));
+            await("the problem is reported", () -> poll.get().equals(expected));
             follower.problems = List.of();
-            await("the problem clears", () -> polled.get().isEmpty());
+            await("the problem clears", () -> poll.get().isEmpty());
             follower.problems = List.of(stalled);
-            await("the problem is reported again", () -> polled.get().equals(named));
+            await("the problem is reported again", () -> poll.get().equals(expected));
             follower.stop();
-            await("a stopped master's report is dropped", () -> polled.get().isEmpty());
+            await("a stopped master's report is dropped", () -> poll.get().isEmpty());
         }
     }
 }

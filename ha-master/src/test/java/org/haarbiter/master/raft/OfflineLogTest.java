@@ -13,8 +13,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.master.raft.RaftCluster.Member;
-import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,10 +29,10 @@ class OfflineLogTest {
                 3, root, settings -> settings.withElection(1_500, 1_000).withSnapshots(600, 10));
     }
 
-    private static void startGeneration(Member member, long generation, List<String> words, List<Endpoint> voters)
+    private static void startGeneration(Member member, long generation, List<String> values, List<HostPort> voters)
             throws Exception {
         try (OfflineLog log = new OfflineLog(member.settings)) {
-            log.startGeneration(generation, String.join("\n", words).getBytes(UTF_8), voters);
+            log.startGeneration(generation, String.join("\n", values).getBytes(UTF_8), voters);
         }
     }
 
@@ -44,41 +44,41 @@ class OfflineLogTest {
     }
 
     private static List<String> read(Member member) throws Exception {
-        List<String> words = new ArrayList<>();
+        List<String> values = new ArrayList<>();
         try (OfflineLog log = new OfflineLog(member.settings)) {
             log.read(new OfflineLog.Reader() {
                 @Override
-                public void snapshot(byte[] state) {
-                    words.addAll(new String(state, UTF_8).lines().toList());
+                public void onSnapshot(byte[] state) {
+                    values.addAll(new String(state, UTF_8).lines().toList());
                 }
 
                 @Override
-                public void entry(long index, byte[] entry) {
-                    words.add(new String(entry, UTF_8));
+                public void onEntry(long index, byte[] entry) {
+                    values.add(new String(entry, UTF_8));
                 }
             });
         }
-        return words;
+        return values;
     }
 
     private static void awaitSuperseded(Member member) {
-        await(member.address() + " stops", () -> member.state.fault.get() != null);
-        assertThat(member.state.fault.get()).contains("is superseded", "ha-master reset");
+        await(member.address() + " stops", () -> member.state.fatalError.get() != null);
+        assertThat(member.state.fatalError.get()).contains("is superseded", "ha-master reset");
         member.stop();
-        assertThatThrownBy(() -> DataDirectory.open(member.settings)).hasMessageContaining("is superseded");
+        assertThatThrownBy(() -> RaftDataDirectory.open(member.settings)).hasMessageContaining("is superseded");
     }
 
     @Test
-    void aSurvivorKeepsItsWholeLogAndTheOldMajorityStopsWhenItReturns() throws Exception {
+    void recoveredSurvivorKeepsLogAndSupersedesOldMajority() throws Exception {
         try (RaftCluster cluster = cluster()) {
             Member survivor = cluster.get(2);
             for (int i = 0; i < 3; i++) {
                 cluster.get(i).start();
             }
-            List<String> words = new ArrayList<>(proposeAll(cluster.awaitLeader(), "early", 12));
+            List<String> values = new ArrayList<>(proposeAll(cluster.awaitLeader(), "early", 12));
             await("a snapshot", () -> survivor.state.snapshotsSaved.get() > 0);
-            words.addAll(proposeAll(cluster.awaitLeader(), "late", 3));
-            cluster.awaitAllHave(words);
+            values.addAll(proposeAll(cluster.awaitLeader(), "late", 3));
+            cluster.awaitReplicated(values);
             assertThatThrownBy(() -> new OfflineLog(survivor.settings))
                     .hasMessageContaining("in use by another process");
             survivor.stop();
@@ -89,12 +89,12 @@ class OfflineLogTest {
             }
             cluster.running().forEach(Member::stop);
 
-            assertThat(read(survivor)).isEqualTo(words);
-            startGeneration(survivor, GENERATION, words, List.of(survivor.address()));
+            assertThat(read(survivor)).isEqualTo(values);
+            startGeneration(survivor, GENERATION, values, List.of(survivor.address()));
             survivor.start();
             assertThat(cluster.awaitLeader().state.leadingTerm()).isGreaterThan(GENERATION);
             assertThat(survivor.propose("recovered").get(30, TimeUnit.SECONDS)).isGreaterThan(GENERATION);
-            words.add("recovered");
+            values.add("recovered");
 
             cluster.get(0).start();
             cluster.get(1).start();
@@ -103,37 +103,37 @@ class OfflineLogTest {
 
             resetAndStart(cluster.get(0));
             survivor.node().addMember(cluster.get(0).address()).get(30, TimeUnit.SECONDS);
-            cluster.awaitAllHave(words);
+            cluster.awaitReplicated(values);
             cluster.running().forEach(Member::stop);
             cluster.get(0).start();
             survivor.start();
-            words.addAll(proposeAll(cluster.awaitLeader(), "restarted", 1));
-            cluster.awaitAllHave(words);
+            values.addAll(proposeAll(cluster.awaitLeader(), "restarted", 1));
+            cluster.awaitReplicated(values);
         }
     }
 
     @Test
-    void ofMastersRestoredFromDifferentBackupsTheLastWins() throws Exception {
+    void latestRestoredGenerationWins() throws Exception {
         try (RaftCluster cluster = cluster()) {
-            List<Endpoint> all = cluster.get(0).settings.initialMembers();
-            startGeneration(cluster.get(0), GENERATION, List.of("first"), all);
-            startGeneration(cluster.get(1), GENERATION + 1, List.of("second"), all);
+            List<HostPort> voters = cluster.get(0).settings.initialMembers();
+            startGeneration(cluster.get(0), GENERATION, List.of("first"), voters);
+            startGeneration(cluster.get(1), GENERATION + 1, List.of("second"), voters);
             cluster.get(0).start();
             cluster.get(1).start();
             awaitSuperseded(cluster.get(0));
-            assertThat(cluster.get(0).state.words()).containsExactly("first");
+            assertThat(cluster.get(0).state.values()).containsExactly("first");
 
             resetAndStart(cluster.get(0));
             cluster.get(2).start();
             proposeAll(cluster.awaitLeader(), "new", 1);
-            cluster.awaitAllHave(List.of("second", "new0"));
+            cluster.awaitReplicated(List.of("second", "new0"));
         }
     }
 
     @Test
-    void aMasterWithTheLogOfAnotherGenerationIsNotAdded() throws Exception {
+    void rejectsAddingMasterOfOtherGeneration() throws Exception {
         try (RaftCluster cluster = cluster()) {
-            Member old = cluster.joining();
+            Member old = cluster.newJoiningMember();
             Member recovered = cluster.get(0);
             startGeneration(old, GENERATION, List.of("old"), List.of(old.address()));
             startGeneration(recovered, GENERATION + 1, List.of("new"), List.of(recovered.address()));
@@ -142,22 +142,22 @@ class OfflineLogTest {
             old.start();
             assertThatThrownBy(() -> recovered.node().addMember(old.address()).get(30, TimeUnit.SECONDS))
                     .hasMessageContaining("has the log of generation " + GENERATION);
-            assertThat(old.state.words()).containsExactly("old");
+            assertThat(old.state.values()).containsExactly("old");
         }
     }
 
     @Test
-    void generationsAreUniqueAndAboveAllThatIsKnownEvenIfTheClockIsWrong() throws Exception {
+    void generationsAreUniqueAndIncreasingDespiteWrongClock() throws Exception {
         long now = Instant.parse("2030-01-01T00:00:00Z").toEpochMilli();
         TreeSet<Long> chosen = new TreeSet<>();
         try (RaftCluster cluster = cluster()) {
             for (int i = 0; i < 3; i++) {
-                List<Endpoint> all = cluster.get(i).settings.initialMembers();
+                List<HostPort> voters = cluster.get(i).settings.initialMembers();
                 try (OfflineLog log = new OfflineLog(cluster.get(i).settings)) {
-                    long generation = log.nextGeneration(7, all, now);
+                    long generation = log.nextGeneration(7, voters, now);
                     chosen.add(generation);
-                    assertThat(log.nextGeneration(7, all, now + 60_000)).isGreaterThan(generation + 200);
-                    assertThat(log.nextGeneration(generation, all, 0)).isGreaterThan(generation);
+                    assertThat(log.nextGeneration(7, voters, now + 60_000)).isGreaterThan(generation + 200);
+                    assertThat(log.nextGeneration(generation, voters, 0)).isGreaterThan(generation);
                 }
             }
         }
@@ -165,7 +165,7 @@ class OfflineLogTest {
     }
 
     @Test
-    void anEmptyDirectoryCannotBeRecovered() throws Exception {
+    void rejectsRecoveryOfEmptyDirectory() throws Exception {
         try (RaftCluster cluster = cluster()) {
             assertThatThrownBy(() -> read(cluster.get(0))).hasMessageContaining("holds no log of cluster test");
             assertThat(Files.exists(cluster.get(0).settings.dataDirectory().resolve("identity")))

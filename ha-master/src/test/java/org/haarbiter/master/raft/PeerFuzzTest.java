@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.fuzz.Fuzz;
+import org.haarbiter.common.fuzz.Fuzz;
 import org.junit.jupiter.api.Test;
 
 /** The port on which masters speak with each other. */
@@ -19,21 +19,21 @@ class PeerFuzzTest {
     private static final String CLUSTER = "c";
 
     @Test
-    void whateverAMasterSendsIsReadOrRefused() throws Exception {
+    void arbitraryInputIsDecodedOrRejected() throws Exception {
         List<byte[]> samples = new ArrayList<>();
         for (PeerMessage kind : PeerMessage.values()) {
             if (kind.isRequest()) {
-                EmbeddedChannel writer = new EmbeddedChannel(FrameEncoder.INSTANCE);
-                writer.writeOutbound(new Frame(kind, 7, filled(kind.prototype(), 3)));
+                EmbeddedChannel writer = new EmbeddedChannel(RaftFrameEncoder.INSTANCE);
+                writer.writeOutbound(new RaftFrame(kind, 7, populate(kind.prototype(), 3)));
                 ByteBuf frame = writer.readOutbound();
                 samples.add(bytes(frame));
             }
         }
         Fuzz.run("raft streams", samples, 16 << 20, PeerFuzzTest::read);
-        Fuzz.run("raft messages", samples, 16 << 20, input -> read(ofRightLength(input)));
+        Fuzz.run("raft messages", samples, 16 << 20, input -> read(withCorrectLength(input)));
     }
 
-    private static byte[] ofRightLength(byte[] frame) {
+    private static byte[] withCorrectLength(byte[] frame) {
         return frame.length < Integer.BYTES
                 ? frame
                 : ByteBuffer.wrap(frame.clone())
@@ -48,7 +48,7 @@ class PeerFuzzTest {
     }
 
     /** Something in each field, so that what is in it can be changed. */
-    private static Message filled(Message message, int depth) {
+    private static Message populate(Message message, int depth) {
         Message.Builder builder = message.toBuilder();
         for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
             Object value = switch (field.getJavaType()) {
@@ -61,7 +61,9 @@ class PeerFuzzTest {
                 case BYTE_STRING -> ByteString.copyFromUtf8("data");
                 case ENUM -> field.getEnumType().getValues().get(0);
                 case MESSAGE ->
-                    depth == 0 ? null : filled(builder.newBuilderForField(field).buildPartial(), depth - 1);
+                    depth == 0
+                            ? null
+                            : populate(builder.newBuilderForField(field).buildPartial(), depth - 1);
             };
             if (value != null && field.isRepeated()) {
                 builder.addRepeatedField(field, value);
@@ -73,8 +75,8 @@ class PeerFuzzTest {
     }
 
     private static String read(byte[] input) {
-        EmbeddedChannel channel = new EmbeddedChannel(FrameDecoder.ofRequests(CLUSTER));
-        String greeting = FrameDecoder.GREETING + CLUSTER;
+        EmbeddedChannel channel = new EmbeddedChannel(RaftFrameDecoder.forRequests(CLUSTER));
+        String greeting = RaftFrameDecoder.GREETING + CLUSTER;
         try {
             channel.writeInbound(
                     Unpooled.buffer().writeInt(greeting.length()),

@@ -32,33 +32,33 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
-import org.haarbiter.link.PortLimits;
-import org.haarbiter.wire.FormatVersion;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** A stranger on the masters' port. */
 class PeerServerTest {
-    private static final int READ_LIMIT_MILLIS = 10_000;
+    private static final int READ_TIMEOUT_MILLIS = 10_000;
 
     private final AtomicInteger pings = new AtomicInteger();
-    private Endpoint address = new Endpoint("127.0.0.1", 1);
+    private HostPort address = new HostPort("127.0.0.1", 1);
     private PeerTransport transport = new PeerTransport(RaftSettings.of("test", address, List.of(), Path.of("unused")));
 
     /** Counts how often it is read back from bytes. */
-    static final class Trap implements Serializable {
+    static final class DeserializationTrap implements Serializable {
         private static final long serialVersionUID = 1L;
-        static final AtomicInteger SPRUNG = new AtomicInteger();
+        static final AtomicInteger DESERIALIZATIONS = new AtomicInteger();
 
         private void readObject(ObjectInputStream in) throws IOException, ClassNotFoundException {
             in.defaultReadObject();
-            SPRUNG.incrementAndGet();
+            DESERIALIZATIONS.incrementAndGet();
         }
     }
 
-    private final class Pings implements RpcProcessor<RpcRequests.PingRequest> {
+    private final class PingProcessor implements RpcProcessor<RpcRequests.PingRequest> {
         @Override
         public void handleRequest(RpcContext context, RpcRequests.PingRequest request) {
             pings.incrementAndGet();
@@ -81,13 +81,13 @@ class PeerServerTest {
 
     @BeforeEach
     void listen() throws Exception {
-        RaftCluster.quiet();
+        RaftCluster.silenceLogs();
         transport.close();
         address = RaftCluster.freeAddress();
         transport = new PeerTransport(RaftSettings.of("test", address, List.of(), Path.of("unused")));
-        transport.server().registerProcessor(new Pings());
+        transport.server().registerProcessor(new PingProcessor());
         transport.server().bind();
-        Trap.SPRUNG.set(0);
+        DeserializationTrap.DESERIALIZATIONS.set(0);
     }
 
     @AfterEach
@@ -97,7 +97,7 @@ class PeerServerTest {
 
     private Socket connect() throws IOException {
         Socket socket = new Socket(InetAddress.getByName(address.host()), address.port());
-        socket.setSoTimeout(READ_LIMIT_MILLIS);
+        socket.setSoTimeout(READ_TIMEOUT_MILLIS);
         return socket;
     }
 
@@ -106,8 +106,8 @@ class PeerServerTest {
         out.write(text.getBytes(UTF_8));
     }
 
-    private static void frame(DataOutputStream out, int kind, byte[] body) throws IOException {
-        out.writeInt(Frame.HEAD_BYTES + body.length);
+    private static void writeFrame(DataOutputStream out, int kind, byte[] body) throws IOException {
+        out.writeInt(RaftFrame.HEADER_BYTES + body.length);
         out.writeByte(kind);
         out.writeLong(7);
         out.write(body);
@@ -120,58 +120,58 @@ class PeerServerTest {
     private static byte[] trap() throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (ObjectOutputStream out = new ObjectOutputStream(bytes)) {
-            out.writeObject(new Trap());
+            out.writeObject(new DeserializationTrap());
         }
         return bytes.toByteArray();
     }
 
-    private interface Speech {
-        void to(DataOutputStream out) throws IOException;
+    private interface Payload {
+        void writeTo(DataOutputStream out) throws IOException;
     }
 
     /** Says this and expects to be disconnected without an answer. */
-    private void disconnected(Speech speech) throws IOException {
+    private void assertDisconnects(Payload payload) throws IOException {
         try (Socket socket = connect()) {
-            speech.to(new DataOutputStream(socket.getOutputStream()));
-            int answer;
+            payload.writeTo(new DataOutputStream(socket.getOutputStream()));
+            int response;
             try {
-                answer = socket.getInputStream().read();
+                response = socket.getInputStream().read();
             } catch (SocketException reset) {
-                answer = -1;
+                response = -1;
             }
-            assertThat(answer).isEqualTo(-1);
+            assertThat(response).isEqualTo(-1);
         }
-        assertThat(Trap.SPRUNG).hasValue(0);
+        assertThat(DeserializationTrap.DESERIALIZATIONS).hasValue(0);
         assertThat(pings).hasValue(0);
     }
 
     @Test
-    void aGreetedPeerIsAnswered() throws IOException {
+    void respondsAfterValidGreeting() throws IOException {
         try (Socket socket = connect()) {
             DataOutputStream out = new DataOutputStream(socket.getOutputStream());
-            greet(out, FrameDecoder.GREETING + "ha-test");
-            frame(out, 1, ping());
+            greet(out, RaftFrameDecoder.GREETING + "ha-test");
+            writeFrame(out, 1, ping());
             DataInputStream in = new DataInputStream(socket.getInputStream());
-            byte[] answer = new byte[in.readInt() - Frame.HEAD_BYTES];
+            byte[] response = new byte[in.readInt() - RaftFrame.HEADER_BYTES];
             assertThat(in.readByte()).isEqualTo((byte) PeerMessage.ERROR_ANSWER.number());
             assertThat(in.readLong()).isEqualTo(7);
-            in.readFully(answer);
-            assertThat(RpcRequests.ErrorResponse.parseFrom(answer).getErrorMsg())
+            in.readFully(response);
+            assertThat(RpcRequests.ErrorResponse.parseFrom(response).getErrorMsg())
                     .isEqualTo("pong");
         }
         assertThat(pings).hasValue(1);
     }
 
     @Test
-    void withoutAGreetingNothingIsTaken() throws IOException {
-        disconnected(out -> frame(out, 1, ping()));
+    void rejectsFrameWithoutGreeting() throws IOException {
+        assertDisconnects(out -> writeFrame(out, 1, ping()));
     }
 
     @Test
-    void anotherClusterIsRefused() throws IOException {
-        disconnected(out -> {
-            greet(out, FrameDecoder.GREETING + "ha-other");
-            frame(out, 1, ping());
+    void rejectsOtherCluster() throws IOException {
+        assertDisconnects(out -> {
+            greet(out, RaftFrameDecoder.GREETING + "ha-other");
+            writeFrame(out, 1, ping());
         });
     }
 
@@ -184,18 +184,18 @@ class PeerServerTest {
     }
 
     @Test
-    void aPeerOfAnotherFormatVersionIsLoggedAndToldThisVersion() throws Exception {
+    void logsVersionMismatchAndRepliesWithOwnVersion() throws Exception {
         int version = FormatVersion.CURRENT + 1;
-        Logger log = Logger.getLogger(PortLimits.class.getName());
+        Logger log = Logger.getLogger(ConnectionLimits.class.getName());
         BlockingQueue<String> warnings = capture(log);
         try (Socket socket = connect()) {
             DataOutputStream out = new DataOutputStream(socket.getOutputStream());
             greet(out, "HARAFT" + version + " ha-test");
             // Nothing counts after that, not even a valid greeting.
-            greet(out, FrameDecoder.GREETING + "ha-test");
-            frame(out, 1, ping());
+            greet(out, RaftFrameDecoder.GREETING + "ha-test");
+            writeFrame(out, 1, ping());
             assertThat(socket.getInputStream().readAllBytes())
-                    .isEqualTo(encoded(Frame.versionReply(FormatVersion.CURRENT)));
+                    .isEqualTo(encoded(RaftFrame.versionReply(FormatVersion.CURRENT)));
             assertThat(warnings.poll()).endsWith(FormatVersion.peerMismatch("the other master", version));
             assertThat(pings).hasValue(0);
         } finally {
@@ -205,16 +205,16 @@ class PeerServerTest {
     }
 
     @Test
-    void theConnectingMasterLogsAnotherFormatVersion() throws Exception {
+    void connectingMasterLogsVersionMismatch() throws Exception {
         int version = FormatVersion.CURRENT + 1;
-        Endpoint peer = RaftCluster.freeAddress();
+        HostPort peer = RaftCluster.freeAddress();
         Logger log = Logger.getLogger(PeerLink.class.getName());
         BlockingQueue<String> warnings = capture(log);
         try (ServerSocket other = new ServerSocket(peer.port(), 1, InetAddress.getByName(peer.host()))) {
             CompletableFuture<Void> connected = transport.link(peer).whenReady();
             try (Socket accepted = other.accept()) {
-                accepted.getOutputStream().write(encoded(Frame.versionReply(version)));
-                assertThat(warnings.poll(READ_LIMIT_MILLIS, TimeUnit.MILLISECONDS))
+                accepted.getOutputStream().write(encoded(RaftFrame.versionReply(version)));
+                assertThat(warnings.poll(READ_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
                         .isEqualTo(FormatVersion.peerMismatch("master " + peer, version));
                 assertThat(connected).isNotDone();
             }
@@ -224,8 +224,8 @@ class PeerServerTest {
         }
     }
 
-    private static byte[] encoded(Frame frame) {
-        EmbeddedChannel channel = new EmbeddedChannel(FrameEncoder.INSTANCE);
+    private static byte[] encoded(RaftFrame frame) {
+        EmbeddedChannel channel = new EmbeddedChannel(RaftFrameEncoder.INSTANCE);
         channel.writeOutbound(frame);
         ByteBuf buffer = channel.readOutbound();
         byte[] bytes = ByteBufUtil.getBytes(buffer);
@@ -234,73 +234,73 @@ class PeerServerTest {
     }
 
     @Test
-    void aSilentConnectionIsClosed() throws IOException {
-        disconnected(out -> {});
+    void closesIdleConnectionWithoutGreeting() throws IOException {
+        assertDisconnects(out -> {});
     }
 
     @Test
-    void serialisedObjectsAreNotRead() throws IOException {
-        disconnected(out -> out.write(trap()));
-        disconnected(out -> {
-            greet(out, FrameDecoder.GREETING + "ha-test");
+    void neverDeserializesJavaObjects() throws IOException {
+        assertDisconnects(out -> out.write(trap()));
+        assertDisconnects(out -> {
+            greet(out, RaftFrameDecoder.GREETING + "ha-test");
             out.write(trap());
         });
         for (PeerMessage kind : PeerMessage.values()) {
-            disconnected(out -> {
-                greet(out, FrameDecoder.GREETING + "ha-test");
-                frame(out, kind.number(), trap());
+            assertDisconnects(out -> {
+                greet(out, RaftFrameDecoder.GREETING + "ha-test");
+                writeFrame(out, kind.number(), trap());
             });
         }
     }
 
     @Test
-    void aFrameOfTheLibrarysOwnTransportIsRefused() throws IOException {
+    void rejectsFrameOfDefaultJraftTransport() throws IOException {
         // Protocol 1, request, command 1, version 1, request 1, codec hessian, 3000 ms, then lengths and a class name.
-        byte[] head = {1, 1, 0, 1, 1, 0, 0, 0, 1, 1, 0, 0, 11, (byte) 184, 0, 16, 0, 0, 0, 0, 0, 4};
-        disconnected(out -> {
-            out.write(head);
+        byte[] header = {1, 1, 0, 1, 1, 0, 0, 0, 1, 1, 0, 0, 11, (byte) 184, 0, 16, 0, 0, 0, 0, 0, 4};
+        assertDisconnects(out -> {
+            out.write(header);
             out.write("java.lang.String".getBytes(UTF_8));
         });
     }
 
     @Test
-    void unknownKindsAndAnswersAreRefused() throws IOException {
+    void rejectsUnknownKindsAndResponses() throws IOException {
         for (int kind : new int[] {0, 8, 64, 65, 67, 71, 72, 127, 128, 255}) {
-            disconnected(out -> {
-                greet(out, FrameDecoder.GREETING + "ha-test");
-                frame(out, kind, ping());
+            assertDisconnects(out -> {
+                greet(out, RaftFrameDecoder.GREETING + "ha-test");
+                writeFrame(out, kind, ping());
             });
         }
     }
 
     @Test
-    void aKnownKindThatNobodyHandlesIsRefused() throws IOException {
-        Message vote = RpcRequests.TimeoutNowRequest.newBuilder()
+    void rejectsKindWithoutProcessor() throws IOException {
+        Message timeoutNow = RpcRequests.TimeoutNowRequest.newBuilder()
                 .setGroupId("ha-test")
                 .setServerId("a:1")
                 .setPeerId("b:1")
                 .setTerm(9)
                 .build();
-        disconnected(out -> {
-            greet(out, FrameDecoder.GREETING + "ha-test");
-            frame(out, PeerMessage.TIMEOUT_NOW.number(), vote.toByteArray());
+        assertDisconnects(out -> {
+            greet(out, RaftFrameDecoder.GREETING + "ha-test");
+            writeFrame(out, PeerMessage.TIMEOUT_NOW.number(), timeoutNow.toByteArray());
         });
     }
 
     @Test
-    void anImpossibleLengthIsRefusedBeforeItsBytesCome() throws IOException {
-        for (int length : new int[] {Integer.MAX_VALUE, Frame.MOST_BYTES + 1, Frame.HEAD_BYTES - 1, 0, -1}) {
-            disconnected(out -> {
-                greet(out, FrameDecoder.GREETING + "ha-test");
+    void rejectsInvalidLengthBeforeReadingBody() throws IOException {
+        for (int length : new int[] {Integer.MAX_VALUE, RaftFrame.MAX_BYTES + 1, RaftFrame.HEADER_BYTES - 1, 0, -1}) {
+            assertDisconnects(out -> {
+                greet(out, RaftFrameDecoder.GREETING + "ha-test");
                 out.writeInt(length); // and not one byte more
             });
         }
-        disconnected(out -> out.writeInt(129)); // more than a greeting may have
+        assertDisconnects(out -> out.writeInt(129)); // more than a greeting may have
     }
 
     @Test
-    void tooManyConnectionsAreRefused() throws IOException {
-        int open = 0;
+    void rejectsConnectionsAboveLimit() throws IOException {
+        int accepted = 0;
         List<Socket> sockets = new java.util.ArrayList<>();
         try {
             for (int i = 0; i < 80; i++) {
@@ -308,13 +308,13 @@ class PeerServerTest {
                 sockets.add(socket);
                 DataOutputStream out = new DataOutputStream(socket.getOutputStream());
                 try {
-                    greet(out, FrameDecoder.GREETING + "ha-test");
-                    frame(out, 1, ping());
+                    greet(out, RaftFrameDecoder.GREETING + "ha-test");
+                    writeFrame(out, 1, ping());
                     if (new DataInputStream(socket.getInputStream()).readInt() > 0) {
-                        open++;
+                        accepted++;
                     }
-                } catch (EOFException | SocketException refused) {
-                    assertThat(open).isEqualTo(16);
+                } catch (EOFException | SocketException rejected) {
+                    assertThat(accepted).isEqualTo(16);
                 }
             }
         } finally {
@@ -322,6 +322,6 @@ class PeerServerTest {
                 socket.close();
             }
         }
-        assertThat(open).isEqualTo(16);
+        assertThat(accepted).isEqualTo(16);
     }
 }

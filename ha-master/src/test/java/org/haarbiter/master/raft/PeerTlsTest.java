@@ -2,7 +2,7 @@ package org.haarbiter.master.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.haarbiter.master.raft.RaftCluster.LIMIT;
+import static org.haarbiter.master.raft.RaftCluster.TIMEOUT;
 
 import io.netty.handler.ssl.SslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -23,13 +23,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.TrustManagerFactory;
-import org.haarbiter.link.PeerCheck;
-import org.haarbiter.link.PeerRules;
-import org.haarbiter.link.TestAuthority;
-import org.haarbiter.link.Tls;
-import org.haarbiter.link.TlsSettings;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.IdentityRules;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.raft.RaftCluster.Member;
-import org.haarbiter.words.Endpoint;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -64,9 +64,9 @@ class PeerTlsTest {
                         new String(PASSWORD))
                 .redirectErrorStream(true)
                 .start();
-        String said = new String(tool.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        String output = new String(tool.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         if (tool.waitFor() != 0) {
-            throw new IOException(said);
+            throw new IOException(output);
         }
         KeyStore store = KeyStore.getInstance("PKCS12");
         try (InputStream in = Files.newInputStream(file)) {
@@ -107,58 +107,59 @@ class PeerTlsTest {
     private static PeerTls tls(KeyStore own, KeyStore trusted) throws Exception {
         SslContext server = server(own, trusted);
         SslContext client = client(own, trusted);
-        return new PeerTls(() -> server, () -> client, PeerCheck.ANYBODY, (session, channel) -> true);
+        return new PeerTls(() -> server, () -> client, PeerVerifier.ACCEPT_ALL, (session, channel) -> true);
     }
 
     @Test
-    void mastersWithKeysOfTheClusterElectALeader() throws Exception {
-        KeyStore ours = key("ours");
-        PeerTls tls = tls(ours, ours);
-        try (RaftCluster cluster = RaftCluster.started(3, root, s -> s.withTls(tls))) {
+    void mastersWithClusterKeysElectLeader() throws Exception {
+        KeyStore clusterKey = key("ours");
+        PeerTls tls = tls(clusterKey, clusterKey);
+        try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withTls(tls))) {
             Member leader = cluster.awaitLeader();
-            cluster.awaitAllHave(RaftCluster.proposeAll(leader, "word-", 50));
+            cluster.awaitReplicated(RaftCluster.proposeAll(leader, "word-", 50));
         }
     }
 
     /** Such as one that was removed: whether it is a member isn't asked. */
     @Test
-    void aMastersCertificateCountsUntilItIsRefused() throws Exception {
-        TestAuthority authority = new TestAuthority(root, "authority");
-        TlsSettings own = authority.issue("m1", "EC", "ip:127.77.0.1,uri:ha-arbiter://eu/master/m1");
-        TlsSettings removed = authority.issue("m4", "EC", "ip:127.77.0.1,uri:ha-arbiter://eu/master/m4");
-        Path refused = Files.createFile(root.resolve("refused"));
-        Tls tls = Tls.load(new TlsSettings(own.certificate(), own.key(), own.ca(), true, PeerRules.USUAL, refused));
-        Endpoint address = RaftCluster.freeAddress();
-        RaftSettings visitor = RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root)
-                .withTls(PeerTls.of(Tls.load(removed)));
-        try (PeerTransport listening = new PeerTransport(
+    void acceptsMasterCertificateUntilRevoked() throws Exception {
+        TestCa ca = new TestCa(root, "authority");
+        TlsSettings own = ca.issue("m1", "EC", "ip:127.77.0.1,uri:ha-arbiter://eu/master/m1");
+        TlsSettings removed = ca.issue("m4", "EC", "ip:127.77.0.1,uri:ha-arbiter://eu/master/m4");
+        Path revokedFile = Files.createFile(root.resolve("refused"));
+        TlsContext tls = TlsContext.load(
+                new TlsSettings(own.certificate(), own.key(), own.ca(), true, IdentityRules.DEFAULTS, revokedFile));
+        HostPort address = RaftCluster.freeAddress();
+        RaftSettings clientSettings = RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root)
+                .withTls(PeerTls.of(TlsContext.load(removed)));
+        try (PeerTransport listener = new PeerTransport(
                         RaftSettings.of("test", address, List.of(), root).withTls(PeerTls.of(tls)));
-                PeerTransport thief = new PeerTransport(visitor);
-                PeerTransport again = new PeerTransport(visitor)) {
-            listening.server().bind();
+                PeerTransport attacker = new PeerTransport(clientSettings);
+                PeerTransport reconnecting = new PeerTransport(clientSettings)) {
+            listener.server().bind();
             com.alipay.sofa.jraft.rpc.RaftRpcServerFactory.addRaftRequestProcessors(
-                    listening.server(), Runnable::run, Runnable::run, Runnable::run);
-            thief.link(address).whenReady().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
-            Files.writeString(refused, TestAuthority.serial(removed) + "\n");
-            assertThat(tls.look()).isTrue();
+                    listener.server(), Runnable::run, Runnable::run, Runnable::run);
+            attacker.link(address).whenReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            Files.writeString(revokedFile, TestCa.serial(removed) + "\n");
+            assertThat(tls.reload()).isTrue();
             RaftCluster.await(
-                    "its connection is closed", () -> !thief.link(address).isReady());
-            assertThatThrownBy(() -> again.link(address).whenReady().get(1, TimeUnit.SECONDS))
+                    "its connection is closed", () -> !attacker.link(address).isReady());
+            assertThatThrownBy(() -> reconnecting.link(address).whenReady().get(1, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
         }
     }
 
     @Test
-    void silentStrangersKeepNoMasterOut() throws Exception {
-        KeyStore ours = key("ours");
-        Endpoint address = RaftCluster.freeAddress();
-        Deque<Socket> strangers = new ConcurrentLinkedDeque<>();
-        AtomicBoolean over = new AtomicBoolean();
-        Thread knocking = new Thread(() -> {
-            for (int i = 0; !over.get(); i++) {
+    void idleUnauthenticatedClientsDoNotBlockMasters() throws Exception {
+        KeyStore clusterKey = key("ours");
+        HostPort address = RaftCluster.freeAddress();
+        Deque<Socket> unauthenticatedClients = new ConcurrentLinkedDeque<>();
+        AtomicBoolean stop = new AtomicBoolean();
+        Thread flooder = new Thread(() -> {
+            for (int i = 0; !stop.get(); i++) {
                 try {
                     Socket socket = new Socket();
-                    strangers.add(socket);
+                    unauthenticatedClients.add(socket);
                     socket.bind(new InetSocketAddress("127.77.1." + (1 + i % 100), 0));
                     socket.connect(new InetSocketAddress(address.host(), address.port()));
                 } catch (IOException e) {
@@ -168,62 +169,62 @@ class PeerTlsTest {
                 LockSupport.parkNanos(1_000_000);
             }
         });
-        try (PeerTransport listening = new PeerTransport(
-                        RaftSettings.of("test", address, List.of(), root).withTls(tls(ours, ours)));
+        try (PeerTransport listener = new PeerTransport(
+                        RaftSettings.of("test", address, List.of(), root).withTls(tls(clusterKey, clusterKey)));
                 PeerTransport restarted =
                         new PeerTransport(RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root)
-                                .withTls(tls(ours, ours)))) {
-            listening.server().bind();
+                                .withTls(tls(clusterKey, clusterKey)))) {
+            listener.server().bind();
             com.alipay.sofa.jraft.rpc.RaftRpcServerFactory.addRaftRequestProcessors(
-                    listening.server(), Runnable::run, Runnable::run, Runnable::run);
+                    listener.server(), Runnable::run, Runnable::run, Runnable::run);
             // It wants to be connected with the master there, which is away and comes back.
-            listening.link(new Endpoint("127.0.0.1", 1));
-            knocking.start();
+            listener.link(new HostPort("127.0.0.1", 1));
+            flooder.start();
             RaftCluster.await(
                     "strangers are turned away",
                     () -> !Long.valueOf(0)
-                            .equals(listening.server().limits().refused().get("rate")));
-            restarted.link(address).whenReady().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+                            .equals(listener.server().limits().rejections().get("rate")));
+            restarted.link(address).whenReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } finally {
-            over.set(true);
-            knocking.join();
-            for (Socket stranger : strangers) {
-                stranger.close();
+            stop.set(true);
+            flooder.join();
+            for (Socket unauthenticated : unauthenticatedClients) {
+                unauthenticated.close();
             }
         }
     }
 
     @Test
-    void aPeerWithAnotherKeyOrNoneIsNotAnswered() throws Exception {
-        KeyStore ours = key("ours");
-        KeyStore stranger = key("stranger");
-        Endpoint address = RaftCluster.freeAddress();
+    void rejectsPeerWithUntrustedOrMissingKey() throws Exception {
+        KeyStore clusterKey = key("ours");
+        KeyStore foreignKey = key("stranger");
+        HostPort address = RaftCluster.freeAddress();
         RaftSettings settings = RaftSettings.of("test", address, List.of(), root);
-        RaftSettings visitor = RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root);
-        PeerTransport listening = new PeerTransport(settings.withTls(tls(ours, ours)));
-        PeerTransport plain = new PeerTransport(visitor);
-        PeerTransport foreign = new PeerTransport(visitor.withTls(tls(stranger, ours)));
-        PeerTransport known = new PeerTransport(visitor.withTls(tls(ours, ours)));
+        RaftSettings clientSettings = RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root);
+        PeerTransport listener = new PeerTransport(settings.withTls(tls(clusterKey, clusterKey)));
+        PeerTransport plain = new PeerTransport(clientSettings);
+        PeerTransport foreign = new PeerTransport(clientSettings.withTls(tls(foreignKey, clusterKey)));
+        PeerTransport trustedPeer = new PeerTransport(clientSettings.withTls(tls(clusterKey, clusterKey)));
         // Its certificate is good, and it may be that of an agent: here only the name "ours" makes a master.
-        PeerTls mastersOnly = tls(ours, ours);
+        PeerTls mastersOnly = tls(clusterKey, clusterKey);
         PeerTransport strict = new PeerTransport(RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root)
                 .withTls(new PeerTls(
                         mastersOnly.server(),
                         mastersOnly.client(),
                         names -> "no master: " + names,
                         (session, channel) -> true)));
-        PeerTransport distrusting = new PeerTransport(visitor.withTls(tls(ours, stranger)));
-        List<PeerTransport> all = List.of(listening, plain, foreign, known, distrusting, strict);
+        PeerTransport distrusting = new PeerTransport(clientSettings.withTls(tls(clusterKey, foreignKey)));
+        List<PeerTransport> all = List.of(listener, plain, foreign, trustedPeer, distrusting, strict);
         try {
-            listening.server().bind();
+            listener.server().bind();
             com.alipay.sofa.jraft.rpc.RaftRpcServerFactory.addRaftRequestProcessors(
-                    listening.server(), Runnable::run, Runnable::run, Runnable::run);
-            known.link(address).whenReady().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
-            for (PeerTransport refused : List.of(plain, foreign, distrusting)) {
-                assertThatThrownBy(() -> refused.link(address).whenReady().get(1, TimeUnit.SECONDS))
+                    listener.server(), Runnable::run, Runnable::run, Runnable::run);
+            trustedPeer.link(address).whenReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+            for (PeerTransport rejected : List.of(plain, foreign, distrusting)) {
+                assertThatThrownBy(() -> rejected.link(address).whenReady().get(1, TimeUnit.SECONDS))
                         .isInstanceOf(TimeoutException.class);
             }
-            assertThat(known.link(address).isReady()).isTrue();
+            assertThat(trustedPeer.link(address).isReady()).isTrue();
             // As the one that connects it gives up ...
             assertThatThrownBy(() -> strict.link(address).whenReady().get(1, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
@@ -231,8 +232,8 @@ class PeerTlsTest {
             strict.server().bind();
             com.alipay.sofa.jraft.rpc.RaftRpcServerFactory.addRaftRequestProcessors(
                     strict.server(), Runnable::run, Runnable::run, Runnable::run);
-            Endpoint strictly = strict.settings().self();
-            assertThatThrownBy(() -> known.link(strictly).whenReady().get(1, TimeUnit.SECONDS))
+            HostPort strictAddress = strict.settings().self();
+            assertThatThrownBy(() -> trustedPeer.link(strictAddress).whenReady().get(1, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
         } finally {
             all.forEach(PeerTransport::close);

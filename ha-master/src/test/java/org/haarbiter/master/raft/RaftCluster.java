@@ -13,24 +13,24 @@ import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
 import java.util.logging.Level;
 import java.util.logging.Logger;
-import org.haarbiter.net.FreeEndpoint;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.net.FreeEndpoint;
 import org.jspecify.annotations.Nullable;
 
 /** Real nodes in this process, on addresses of the loopback net. */
 final class RaftCluster implements AutoCloseable {
-    static final Duration LIMIT = Duration.ofSeconds(30);
-    private static final Logger LIBRARY = Logger.getLogger("com.alipay.sofa.jraft");
-    private static final Logger OURS = Logger.getLogger("org.haarbiter.master.raft");
+    static final Duration TIMEOUT = Duration.ofSeconds(30);
+    private static final Logger JRAFT_LOG = Logger.getLogger("com.alipay.sofa.jraft");
+    private static final Logger RAFT_LOG = Logger.getLogger("org.haarbiter.master.raft");
 
     static {
-        LIBRARY.setLevel(Level.OFF);
-        OURS.setLevel(Level.SEVERE);
+        JRAFT_LOG.setLevel(Level.OFF);
+        RAFT_LOG.setLevel(Level.SEVERE);
     }
 
     private final Path root;
-    private final UnaryOperator<RaftSettings> adjust;
+    private final UnaryOperator<RaftSettings> customizer;
     private final List<Member> members = new ArrayList<>();
 
     /** One member, running or not; a restart gives it a new node and an empty state. */
@@ -40,14 +40,14 @@ final class RaftCluster implements AutoCloseable {
         @Nullable
         JraftNode node;
 
-        WordState state = new WordState();
+        RecordingLogListener state = new RecordingLogListener();
         volatile List<Problem> problems = List.of();
 
         Member(RaftSettings settings) {
             this.settings = settings;
         }
 
-        Endpoint address() {
+        HostPort address() {
             return settings.self();
         }
 
@@ -64,11 +64,11 @@ final class RaftCluster implements AutoCloseable {
         }
 
         void start() throws RaftStartException {
-            state = new WordState();
-            JraftNode made = new JraftNode(settings, state);
-            node = made;
-            made.answerProblems(() -> problems);
-            made.start();
+            state = new RecordingLogListener();
+            JraftNode created = new JraftNode(settings, state);
+            node = created;
+            created.setProblemsSupplier(() -> problems);
+            created.start();
         }
 
         void stop() {
@@ -78,38 +78,38 @@ final class RaftCluster implements AutoCloseable {
 
         /** Ends without a word to the others. */
         void kill() {
-            node().transport().cut();
+            node().transport().isolate();
             stop();
         }
 
-        CompletableFuture<Long> propose(String word) {
-            return node().propose(word.getBytes(UTF_8), state.leadingTerm());
+        CompletableFuture<Long> propose(String value) {
+            return node().propose(value.getBytes(UTF_8), state.leadingTerm());
         }
     }
 
-    private RaftCluster(Path root, UnaryOperator<RaftSettings> adjust) {
+    private RaftCluster(Path root, UnaryOperator<RaftSettings> customizer) {
         this.root = root;
-        this.adjust = adjust;
+        this.customizer = customizer;
     }
 
     /** Makes tests of refusals silent: loads this class, which sets the log levels. */
-    static void quiet() {}
+    static void silenceLogs() {}
 
     /** Members that are not started yet. */
-    static RaftCluster of(int size, Path root, UnaryOperator<RaftSettings> adjust) throws IOException {
-        RaftCluster cluster = new RaftCluster(root, adjust);
-        List<Endpoint> addresses = new ArrayList<>();
+    static RaftCluster of(int size, Path root, UnaryOperator<RaftSettings> customizer) throws IOException {
+        RaftCluster cluster = new RaftCluster(root, customizer);
+        List<HostPort> addresses = new ArrayList<>();
         for (int i = 0; i < size; i++) {
             addresses.add(freeAddress());
         }
-        for (Endpoint address : addresses) {
+        for (HostPort address : addresses) {
             cluster.members.add(cluster.member(address, addresses));
         }
         return cluster;
     }
 
-    static RaftCluster started(int size, Path root, UnaryOperator<RaftSettings> adjust) throws Exception {
-        RaftCluster cluster = of(size, root, adjust);
+    static RaftCluster startNew(int size, Path root, UnaryOperator<RaftSettings> customizer) throws Exception {
+        RaftCluster cluster = of(size, root, customizer);
         for (Member member : cluster.members) {
             member.start();
         }
@@ -117,16 +117,16 @@ final class RaftCluster implements AutoCloseable {
     }
 
     /** A further member in join mode, not started yet. */
-    Member joining() throws IOException {
+    Member newJoiningMember() throws IOException {
         Member member = member(freeAddress(), List.of());
         members.add(member);
         return member;
     }
 
     /** Tests hold on to their leader for as long as a busy machine takes for hundreds of entries on disk. */
-    private Member member(Endpoint address, List<Endpoint> initial) {
+    private Member member(HostPort address, List<HostPort> initial) {
         return new Member(
-                adjust.apply(RaftSettings.of("test", address, initial, root.resolve(String.valueOf(address.port())))
+                customizer.apply(RaftSettings.of("test", address, initial, root.resolve(String.valueOf(address.port())))
                         .withElection(3_000, 2_000)));
     }
 
@@ -153,7 +153,7 @@ final class RaftCluster implements AutoCloseable {
     }
 
     /** A running member that leads, whatever the others know. */
-    Member awaitAnyLeaderBut(Member old) {
+    Member awaitLeaderOtherThan(Member old) {
         List<Member> found = new ArrayList<>();
         await("another leader than " + old.address(), () -> {
             running().stream()
@@ -169,45 +169,45 @@ final class RaftCluster implements AutoCloseable {
         return running().stream().filter(m -> m != leader).findFirst().orElseThrow();
     }
 
-    void awaitAllHave(List<String> words) {
+    void awaitReplicated(List<String> values) {
         await(
-                "all members have " + words.size() + " words",
-                () -> running().stream().allMatch(m -> m.state.words().equals(words)));
+                "all members have " + values.size() + " words",
+                () -> running().stream().allMatch(m -> m.state.values().equals(values)));
     }
 
     /** Proposes words of this stem one after the other, all acknowledged. */
-    static List<String> proposeAll(Member leader, String stem, int count) throws Exception {
-        List<String> words = new ArrayList<>();
+    static List<String> proposeAll(Member leader, String prefix, int count) throws Exception {
+        List<String> values = new ArrayList<>();
         List<CompletableFuture<Long>> results = new ArrayList<>();
         for (int i = 0; i < count; i++) {
-            words.add(stem + i);
-            results.add(leader.propose(stem + i));
+            values.add(prefix + i);
+            results.add(leader.propose(prefix + i));
             if (results.size() % 100 == 0) {
-                results.get(results.size() - 1).get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+                results.get(results.size() - 1).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             }
         }
         for (CompletableFuture<Long> result : results) {
-            result.get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+            result.get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
-        return words;
+        return values;
     }
 
-    static void await(String what, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + LIMIT.toNanos();
+    static void await(String description, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("not within " + LIMIT + ": " + what);
+                throw new AssertionError("not within " + TIMEOUT + ": " + description);
             }
             try {
                 TimeUnit.MILLISECONDS.sleep(2);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new AssertionError("interrupted while waiting for: " + what, e);
+                throw new AssertionError("interrupted while waiting for: " + description, e);
             }
         }
     }
 
-    static Endpoint freeAddress() throws IOException {
+    static HostPort freeAddress() throws IOException {
         return FreeEndpoint.at("127.77.0.1");
     }
 

@@ -7,55 +7,55 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.acts.Command;
-import org.haarbiter.master.core.rules.Outcome;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.Durability;
-import org.haarbiter.master.core.state.Entry;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.OnNoAcknowledger;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.PromiseEntries;
+import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
 
 /** What becomes of many groups when a person wants their site empty, and full again. */
-class EvacuationTest extends TenGroups {
-    private int mostAtOnce;
+class EvacuationTest extends TenGroupFixture {
+    private int maxConcurrent;
 
-    private String says(Command command) {
-        Outcome outcome = arbiter.command(command, nanos(), nowMillis);
+    private String submit(Command command) {
+        CommandOutcome outcome = arbiter.submitCommand(command, nanos(), nowMillis);
         if (outcome.entry() != null) {
             apply(outcome.entry());
         }
-        return outcome.sentence();
+        return outcome.message();
     }
 
-    private String wants(Evacuation.Act act, int parallel) {
-        return says(new Command.Evacuate("north", act, parallel, "ann", "work on the power"));
+    private String evacuate(Evacuation.Action action, int parallelism) {
+        return submit(new Command.Evacuate("north", action, parallelism, "ann", "work on the power"));
     }
 
     /** Lets time pass; the groups that began a planned switch, in the order in which they did. */
-    private List<String> move(int millis) {
+    private List<String> runSwitchovers(int millis) {
         List<String> moved = new ArrayList<>();
-        for (int passed = 0; passed < millis; passed += STEP) {
-            nowMillis += STEP;
-            hear();
-            for (Entry entry : look()) {
+        for (int elapsed = 0; elapsed < millis; elapsed += STEP_MILLIS) {
+            nowMillis += STEP_MILLIS;
+            deliverHeartbeats();
+            for (LogEntry entry : evaluate()) {
                 if (entry instanceof SwitchEntries.PreparationStarted) {
                     moved.add(entry.group());
                 }
             }
-            int atOnce = (int) state.groups().values().stream()
+            int concurrent = (int) state.groups().values().stream()
                     .filter(group -> !(group.phase() instanceof Phase.Steady))
                     .count();
-            mostAtOnce = Math.max(mostAtOnce, atOnce);
+            maxConcurrent = Math.max(maxConcurrent, concurrent);
         }
         return moved;
     }
 
-    private TreeSet<String> inTheNorth() {
+    private TreeSet<String> groupsInNorth() {
         TreeSet<String> names = new TreeSet<>();
         for (Group group : state.groups().values()) {
             if (group.primaryMember().site().equals("north")) {
@@ -65,97 +65,100 @@ class EvacuationTest extends TenGroups {
         return names;
     }
 
-    private void important(String group, int priority) {
-        apply(new PromiseEntries.PolicyChanged(
-                group, 1, new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, priority), "ann", "test", 0));
+    private void setPriority(String group, int priority) {
+        apply(new PolicyEntries.PolicyChanged(
+                group, 1, new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, priority), "ann", "test", 0));
     }
 
     @Test
-    void allGroupsLeaveTheMostImportantFirstAndComeBackToWhereTheyWere() {
-        important("g4", 1);
-        important("g0", 9);
-        assertThat(inTheNorth()).hasSize(NORTHERN);
-        wants(Evacuation.Act.EVACUATE, 2);
-        List<String> moved = move(10_000);
-        assertThat(moved).hasSize(NORTHERN).startsWith("g4").endsWith("g0");
-        assertThat(mostAtOnce).isEqualTo(2);
-        assertThat(inTheNorth()).isEmpty();
-        assertThat(state.site("north").avoided()).isTrue();
+    void groupsEvacuateAndFailBackInPriorityOrder() {
+        setPriority("g4", 1);
+        setPriority("g0", 9);
+        assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
+        evacuate(Evacuation.Action.EVACUATE, 2);
+        List<String> moved = runSwitchovers(10_000);
+        assertThat(moved).hasSize(NORTH_GROUPS).startsWith("g4").endsWith("g0");
+        assertThat(maxConcurrent).isEqualTo(2);
+        assertThat(groupsInNorth()).isEmpty();
+        assertThat(state.site("north").isAvoided()).isTrue();
 
-        assertThat(wants(Evacuation.Act.RETURN, 3)).contains("6 group(s) come back");
-        assertThat(move(10_000)).hasSize(NORTHERN).startsWith("g4").endsWith("g0");
-        assertThat(inTheNorth()).hasSize(NORTHERN);
+        assertThat(evacuate(Evacuation.Action.RETURN, 3)).contains("6 group(s) come back");
+        assertThat(runSwitchovers(10_000))
+                .hasSize(NORTH_GROUPS)
+                .startsWith("g4")
+                .endsWith("g0");
+        assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
         assertThat(state.groups().values())
                 .allMatch(group -> group.primary().equals("a") && group.phase() instanceof Phase.Steady);
         assertThat(state.sites()).as("it is over").isEmpty();
     }
 
     @Test
-    void aNewLeaderGoesOn() {
-        wants(Evacuation.Act.EVACUATE, 1);
-        assertThat(move(STEP)).hasSize(1);
-        arbiter.leaderStopped();
-        arbiter = new Arbiter(limits, MASTERS, nanos());
-        arbiter.applied(state, nanos());
-        arbiter.leaderStarted(2, nanos());
-        move(15_000);
-        assertThat(mostAtOnce).isEqualTo(1);
-        assertThat(inTheNorth()).isEmpty();
-        assertThat(Objects.requireNonNull(state.site("north").evacuation()).left())
-                .hasSize(NORTHERN)
+    void newLeaderContinuesEvacuation() {
+        evacuate(Evacuation.Action.EVACUATE, 1);
+        assertThat(runSwitchovers(STEP_MILLIS)).hasSize(1);
+        arbiter.onLeaderStopped();
+        arbiter = new Arbiter(timeouts, MASTERS, nanos());
+        arbiter.onApplied(state, nanos());
+        arbiter.onLeaderStarted(2, nanos());
+        runSwitchovers(15_000);
+        assertThat(maxConcurrent).isEqualTo(1);
+        assertThat(groupsInNorth()).isEmpty();
+        assertThat(Objects.requireNonNull(state.site("north").evacuation()).movedGroups())
+                .hasSize(NORTH_GROUPS)
                 .containsEntry("g0", "a");
     }
 
     @Test
-    void aStopEndsItWhereItIsAndAReturnBringsBackWhoHasLeft() {
-        wants(Evacuation.Act.EVACUATE, 2);
-        move(2 * STEP);
-        wants(Evacuation.Act.STOP, 0);
-        assertThat(wants(Evacuation.Act.STOP, 0)).contains("already");
-        move(10_000);
-        assertThat(inTheNorth()).hasSize(NORTHERN - 2);
-        wants(Evacuation.Act.RETURN, 2);
-        assertThat(move(10_000)).hasSize(2);
-        assertThat(inTheNorth()).hasSize(NORTHERN);
+    void stopHaltsEvacuationAndFailbackReturnsMovedGroups() {
+        evacuate(Evacuation.Action.EVACUATE, 2);
+        runSwitchovers(2 * STEP_MILLIS);
+        evacuate(Evacuation.Action.STOP, 0);
+        assertThat(evacuate(Evacuation.Action.STOP, 0)).contains("already");
+        runSwitchovers(10_000);
+        assertThat(groupsInNorth()).hasSize(NORTH_GROUPS - 2);
+        evacuate(Evacuation.Action.RETURN, 2);
+        assertThat(runSwitchovers(10_000)).hasSize(2);
+        assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
     }
 
     @Test
-    void whoIsAboutToLeaveWhenAPersonWantsThemBackComesBackToo() {
-        wants(Evacuation.Act.EVACUATE, 1);
-        move(STEP);
-        assertThat(wants(Evacuation.Act.RETURN, 1)).contains("come back");
-        move(10_000);
-        assertThat(inTheNorth()).hasSize(NORTHERN);
+    void failbackIncludesGroupThatIsStillLeaving() {
+        evacuate(Evacuation.Action.EVACUATE, 1);
+        runSwitchovers(STEP_MILLIS);
+        assertThat(evacuate(Evacuation.Action.RETURN, 1)).contains("come back");
+        runSwitchovers(10_000);
+        assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
         assertThat(state.sites()).isEmpty();
     }
 
     @Test
-    void nobodyInAnEvacuatedSiteIsChosenWhileThereIsAnother() {
+    void evacuatedSiteIsSelectedOnlyAsLastResort() {
         // Its primary is in the south, and both of its replicas in the north.
-        wants(Evacuation.Act.EVACUATE, 6);
-        move(10_000);
-        peer(new org.haarbiter.master.core.hearing.Testimony.MemberName("g9", "a"))
-                .died();
-        pass(5_000);
-        assertThat(inTheNorth()).as("there is no other").containsExactly("g9");
-        assertThat(says(new Command.Switchover("g0", "a", "ann", "test")))
+        evacuate(Evacuation.Action.EVACUATE, 6);
+        runSwitchovers(10_000);
+        agent(new org.haarbiter.master.core.observed.PeerLivenessReport.MemberName("g9", "a"))
+                .killServer();
+        advance(5_000);
+        assertThat(groupsInNorth()).as("there is no other").containsExactly("g9");
+        assertThat(submit(new Command.Switchover("g0", "a", "ann", "test")))
                 .contains("a is in site north, which is evacuated");
-        wants(Evacuation.Act.END, 0);
-        assertThat(says(new Command.Switchover("g0", "a", "ann", "test"))).contains("begins");
+        evacuate(Evacuation.Action.END, 0);
+        assertThat(submit(new Command.Switchover("g0", "a", "ann", "test"))).contains("begins");
     }
 
     @Test
-    void aPausedSiteDoesNothingByItself() {
-        assertThat(says(new Command.PauseSite("east", "ann", "test", 0))).contains("(known: north, south)");
-        says(new Command.PauseSite("north", "ann", "work on the power", 60_000));
+    void pausedSiteDoesNotFailOver() {
+        assertThat(submit(new Command.PauseSite("east", "ann", "test", 0))).contains("(known: north, south)");
+        submit(new Command.PauseSite("north", "ann", "work on the power", 60_000));
         for (String group : List.of("g0", "g9")) {
-            peer(new org.haarbiter.master.core.hearing.Testimony.MemberName(group, "a"))
-                    .died();
+            agent(new org.haarbiter.master.core.observed.PeerLivenessReport.MemberName(group, "a"))
+                    .killServer();
         }
-        assertThat(pass(5_000)).as("the other's primary is in the south").containsExactly("g9");
+        assertThat(advance(5_000)).as("the other's primary is in the south").containsExactly("g9");
         nowMillis += 60_000;
-        apply(Objects.requireNonNull(arbiter.endPause(nowMillis)));
-        assertThat(arbiter.endPause(nowMillis)).isNull();
-        assertThat(pass(5_000)).containsExactly("g0");
+        apply(Objects.requireNonNull(arbiter.expirePause(nowMillis)));
+        assertThat(arbiter.expirePause(nowMillis)).isNull();
+        assertThat(advance(5_000)).containsExactly("g0");
     }
 }

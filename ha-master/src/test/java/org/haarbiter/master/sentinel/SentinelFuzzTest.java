@@ -12,8 +12,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Semaphore;
-import org.haarbiter.fuzz.Fuzz;
-import org.haarbiter.settings.Credentials;
+import org.haarbiter.common.fuzz.Fuzz;
+import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -40,17 +40,13 @@ class SentinelFuzzTest {
             "QUIT");
 
     @Test
-    void whateverAClientSendsIsAnsweredOrRefused() {
+    void arbitraryInputIsHandledOrRejected() {
         List<byte[]> samples = new ArrayList<>();
         for (String command : COMMANDS) {
-            String[] words = command.split(" ", -1);
-            StringBuilder text = new StringBuilder("*" + words.length + "\r\n");
-            for (String word : words) {
-                text.append('$')
-                        .append(word.length())
-                        .append("\r\n")
-                        .append(word)
-                        .append("\r\n");
+            String[] args = command.split(" ", -1);
+            StringBuilder text = new StringBuilder("*" + args.length + "\r\n");
+            for (String arg : args) {
+                text.append('$').append(arg.length()).append("\r\n").append(arg).append("\r\n");
             }
             samples.add(text.toString().getBytes(StandardCharsets.US_ASCII));
             samples.add((command + "\r\n").getBytes(StandardCharsets.US_ASCII));
@@ -64,32 +60,32 @@ class SentinelFuzzTest {
 
     private static String read(byte[] input, @Nullable Credentials credentials) {
         EmbeddedChannel channel = new EmbeddedChannel();
-        channel.pipeline().addLast(new RequestDecoder(new Semaphore(1)));
-        List<Throwable> refused = new ArrayList<>();
+        channel.pipeline().addLast(new RespDecoder(new Semaphore(1)));
+        List<Throwable> errors = new ArrayList<>();
         channel.pipeline().addLast(new ChannelInboundHandlerAdapter() {
             @Override
             public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-                refused.add(cause);
+                errors.add(cause);
             }
         });
-        Conversation talk = ConversationTest.conversation(credentials);
-        int answers = 0;
+        SentinelCommandHandler handler = SentinelCommandHandlerTest.newHandler(credentials);
+        int responses = 0;
         channel.writeInbound(Unpooled.wrappedBuffer(input));
         for (List<String> request = channel.readInbound(); request != null; request = channel.readInbound()) {
-            answers++;
-            Conversation.Answer answer = talk.answer(request);
+            responses++;
+            SentinelCommandHandler.Response response = handler.handle(request);
             ByteBuf written = Unpooled.buffer();
-            answer.replies().forEach(reply -> ReplyWriter.write(reply, talk.version(), written));
-            if (answer.thenClose()) {
+            response.replies().forEach(reply -> RespEncoder.write(reply, handler.version(), written));
+            if (response.closeAfter()) {
                 break;
             }
         }
-        assertThat(refused).allMatch(DecoderException.class::isInstance);
-        String way = !refused.isEmpty()
-                ? String.valueOf(refused.get(0).getMessage())
-                : answers == 0 ? "not whole" : "accepted";
+        assertThat(errors).allMatch(DecoderException.class::isInstance);
+        String outcome = !errors.isEmpty()
+                ? String.valueOf(errors.get(0).getMessage())
+                : responses == 0 ? "not whole" : "accepted";
         // What is left of a command that isn't whole; the channel says that, too.
         boolean unusedRest = channel.finishAndReleaseAll();
-        return way;
+        return outcome;
     }
 }

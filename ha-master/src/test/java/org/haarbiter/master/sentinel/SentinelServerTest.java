@@ -19,47 +19,47 @@ import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
-import org.haarbiter.net.FreeEndpoint;
-import org.haarbiter.time.Ticker;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.time.Ticker;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class SentinelServerTest {
-    private static final int LIMIT_MILLIS = 20_000;
+    private static final int TIMEOUT_MILLIS = 20_000;
 
-    private final List<CompletableFuture<Void>> asked = new ArrayList<>();
-    private Endpoint address;
+    private final List<CompletableFuture<Void>> readIndexCalls = new ArrayList<>();
+    private HostPort address;
     private SentinelServer server;
 
     @BeforeEach
     void start() throws IOException {
         address = FreeEndpoint.at("127.0.0.1");
         SentinelGroups groups = new SentinelGroups(1_000, Ticker.SYSTEM, (channel, message) -> {});
-        TreeMap<String, Endpoint> masters = new TreeMap<>();
+        TreeMap<String, HostPort> masters = new TreeMap<>();
         masters.put("m1", address);
-        server = new SentinelServer(new SentinelSettings("test", "m1", masters, null), groups, this::ask);
+        server = new SentinelServer(new SentinelSettings("test", "m1", masters, null), groups, this::readIndex);
         server.start();
     }
 
-    private CompletableFuture<Void> ask() {
-        CompletableFuture<Void> answer = new CompletableFuture<>();
-        synchronized (asked) {
-            asked.add(answer);
-            asked.notifyAll();
+    private CompletableFuture<Void> readIndex() {
+        CompletableFuture<Void> response = new CompletableFuture<>();
+        synchronized (readIndexCalls) {
+            readIndexCalls.add(response);
+            readIndexCalls.notifyAll();
         }
-        return answer;
+        return response;
     }
 
-    private CompletableFuture<Void> awaitAsked(int number) throws InterruptedException {
-        synchronized (asked) {
-            long deadline = System.nanoTime() + LIMIT_MILLIS * 1_000_000L;
-            while (asked.size() < number) {
+    private CompletableFuture<Void> awaitReadIndexCall(int number) throws InterruptedException {
+        synchronized (readIndexCalls) {
+            long deadline = System.nanoTime() + TIMEOUT_MILLIS * 1_000_000L;
+            while (readIndexCalls.size() < number) {
                 assertThat(System.nanoTime()).isLessThan(deadline);
-                asked.wait(100);
+                readIndexCalls.wait(100);
             }
-            return asked.get(number - 1);
+            return readIndexCalls.get(number - 1);
         }
     }
 
@@ -73,7 +73,7 @@ class SentinelServerTest {
         private final BufferedReader in;
 
         Client() throws IOException {
-            socket.setSoTimeout(LIMIT_MILLIS);
+            socket.setSoTimeout(TIMEOUT_MILLIS);
             in = new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8));
         }
 
@@ -83,7 +83,7 @@ class SentinelServerTest {
             out.flush();
         }
 
-        String line() throws IOException {
+        String readLine() throws IOException {
             return String.valueOf(in.readLine());
         }
 
@@ -94,72 +94,72 @@ class SentinelServerTest {
     }
 
     @Test
-    void answersComeInTheOrderOfTheQuestions() throws Exception {
+    void repliesInRequestOrder() throws Exception {
         try (Client client = new Client()) {
             // The second waits for the quorum; the third doesn't need to, and comes after it all the same.
             client.send("PING\r\n*2\r\n$8\r\nSENTINEL\r\n$7\r\nMASTERS\r\nPING again\r\n");
-            assertThat(client.line()).isEqualTo("+PONG");
-            awaitAsked(1).complete(null);
-            assertThat(client.line()).isEqualTo("*0");
-            assertThat(client.line()).isEqualTo("$5");
-            assertThat(client.line()).isEqualTo("again");
+            assertThat(client.readLine()).isEqualTo("+PONG");
+            awaitReadIndexCall(1).complete(null);
+            assertThat(client.readLine()).isEqualTo("*0");
+            assertThat(client.readLine()).isEqualTo("$5");
+            assertThat(client.readLine()).isEqualTo("again");
         }
     }
 
     @Test
-    void oneQuestionToTheQuorumServesAllWhoAskMeanwhile() throws Exception {
-        CaughtUp caughtUp = new CaughtUp(this::ask);
-        CompletableFuture<Void> first = caughtUp.ask();
-        CompletableFuture<Void> second = caughtUp.ask();
-        CompletableFuture<Void> third = caughtUp.ask();
-        assertThat(asked).hasSize(1);
-        awaitAsked(1).complete(null);
+    void concurrentCallersShareNextReadIndexRound() throws Exception {
+        ReadIndexBarrier barrier = new ReadIndexBarrier(this::readIndex);
+        CompletableFuture<Void> first = barrier.catchUp();
+        CompletableFuture<Void> second = barrier.catchUp();
+        CompletableFuture<Void> third = barrier.catchUp();
+        assertThat(readIndexCalls).hasSize(1);
+        awaitReadIndexCall(1).complete(null);
         assertThat(first).isCompleted();
         // What was asked before they came says nothing to them.
         assertThat(second).isNotDone();
-        assertThat(asked).hasSize(2);
-        awaitAsked(2).completeExceptionally(new IllegalStateException("no quorum"));
+        assertThat(readIndexCalls).hasSize(2);
+        awaitReadIndexCall(2).completeExceptionally(new IllegalStateException("no quorum"));
         assertThat(second).isCompletedExceptionally();
         assertThat(third).isCompletedExceptionally();
-        CompletableFuture<Void> fourth = caughtUp.ask();
-        awaitAsked(3).complete(null);
+        CompletableFuture<Void> fourth = barrier.catchUp();
+        awaitReadIndexCall(3).complete(null);
         assertThat(fourth).isCompleted();
     }
 
     @Test
-    void withoutAQuorumNothingIsAnswered() throws Exception {
+    void groupQueriesFailWithoutQuorum() throws Exception {
         try (Client client = new Client()) {
             client.send("SENTINEL GET-MASTER-ADDR-BY-NAME cart\r\n");
-            awaitAsked(1).completeExceptionally(new IllegalStateException("no quorum"));
-            assertThat(client.line()).startsWith("-ERR this master of HA Arbiter isn't in touch with a quorum");
+            awaitReadIndexCall(1).completeExceptionally(new IllegalStateException("no quorum"));
+            assertThat(client.readLine()).startsWith("-ERR this master of HA Arbiter isn't in touch with a quorum");
             client.send("PING\r\n");
-            assertThat(client.line()).isEqualTo("+PONG");
+            assertThat(client.readLine()).isEqualTo("+PONG");
         }
     }
 
     @Test
-    void whoListensIsTold() throws Exception {
+    void publishesOnlyToSubscribers() throws Exception {
         try (Client client = new Client();
-                Client silent = new Client()) {
+                Client unsubscribed = new Client()) {
             client.send("PSUBSCRIBE *\r\n");
             for (String expected : List.of("*3", "$10", "psubscribe", "$1", "*", ":1")) {
-                assertThat(client.line()).isEqualTo(expected);
+                assertThat(client.readLine()).isEqualTo(expected);
             }
-            silent.send("PING\r\n");
-            assertThat(silent.line()).isEqualTo("+PONG");
+            unsubscribed.send("PING\r\n");
+            assertThat(unsubscribed.readLine()).isEqualTo("+PONG");
             server.publish("+switch-master", "cart a 1 b 2");
             for (String expected :
                     List.of("*4", "$8", "pmessage", "$1", "*", "$14", "+switch-master", "$12", "cart a 1 b 2")) {
-                assertThat(client.line()).isEqualTo(expected);
+                assertThat(client.readLine()).isEqualTo(expected);
             }
-            silent.send("PING\r\n");
-            assertThat(silent.line()).isEqualTo("+PONG");
+            unsubscribed.send("PING\r\n");
+            assertThat(unsubscribed.readLine()).isEqualTo("+PONG");
         }
     }
 
     @Test
-    void whatIsTooLargeOrNoCommandEndsTheConnection() throws Exception {
-        for (String nonsense : List.of(
+    void closesConnectionOnOversizedOrMalformedCommand() throws Exception {
+        for (String invalidInput : List.of(
                 "*1000\r\n",
                 "*1\r\n$100000\r\n",
                 "*64\r\n" + ("$1000\r\n" + "a".repeat(1_000) + "\r\n").repeat(3),
@@ -169,27 +169,27 @@ class SentinelServerTest {
                 "*2\r\n*1\r\n$1\r\na\r\n$1\r\nb\r\n",
                 "*-1\r\n")) {
             try (Client client = new Client()) {
-                client.send(nonsense);
-                assertThat(client.line()).as(nonsense).startsWith("-ERR Protocol error");
-                assertThat(client.line()).as(nonsense).isEqualTo("null");
+                client.send(invalidInput);
+                assertThat(client.readLine()).as(invalidInput).startsWith("-ERR Protocol error");
+                assertThat(client.readLine()).as(invalidInput).isEqualTo("null");
             }
         }
         try (Client client = new Client()) {
             client.send("PING\r\n");
-            assertThat(client.line()).isEqualTo("+PONG");
+            assertThat(client.readLine()).isEqualTo("+PONG");
         }
     }
 
     @Test
-    void whoIsGoneInTheMiddleOfACommandIsNoDefect() throws Exception {
-        BlockingQueue<LogRecord> complaints = new LinkedBlockingQueue<>();
-        BlockingQueue<LogRecord> all = new LinkedBlockingQueue<>();
+    void disconnectMidCommandLogsNoWarning() throws Exception {
+        BlockingQueue<LogRecord> warnings = new LinkedBlockingQueue<>();
+        BlockingQueue<LogRecord> logRecords = new LinkedBlockingQueue<>();
         Handler handler = new Handler() {
             @Override
             public void publish(LogRecord record) {
-                all.add(record);
+                logRecords.add(record);
                 if (record.getLevel().intValue() > Level.INFO.intValue()) {
-                    complaints.add(record);
+                    warnings.add(record);
                 }
             }
 
@@ -206,15 +206,15 @@ class SentinelServerTest {
         try {
             try (Client client = new Client()) {
                 client.send("PING\r\n*2\r\n$4\r\nPING\r\n");
-                assertThat(client.line()).isEqualTo("+PONG");
+                assertThat(client.readLine()).isEqualTo("+PONG");
             }
-            assertThat(all.poll(LIMIT_MILLIS, TimeUnit.MILLISECONDS))
+            assertThat(logRecords.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
                     .as("a word about it")
                     .isNotNull();
         } finally {
             logger.removeHandler(handler);
             logger.setLevel(before);
         }
-        assertThat(complaints).isEmpty();
+        assertThat(warnings).isEmpty();
     }
 }

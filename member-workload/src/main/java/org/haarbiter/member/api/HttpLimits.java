@@ -4,7 +4,7 @@ import java.util.Map;
 
 /** The limits that the JDK's HTTP server puts on slow clients. */
 public final class HttpLimits {
-    private static final Map<String, String> WANTED = Map.of(
+    private static final Map<String, String> PROPERTIES = Map.of(
             // Seconds: a client that trickles its request would hold one of the few threads for ever.
             "sun.net.httpserver.maxReqTime", "5",
             "sun.net.httpserver.maxRspTime", "30",
@@ -21,16 +21,16 @@ public final class HttpLimits {
      * Sets the limits. Call it before the process's first server is made: the JDK reads them once, and offers no other way to set
      * them.
      *
-     * @param connections the most connections open at once; further connections are closed as they come
+     * @param maxConnections the most connections open at once; further connections are closed as they come
      */
-    public static void set(int connections) {
-        WANTED.forEach(HttpLimits::unlessGiven);
-        unlessGiven("jdk.httpserver.maxConnections", Integer.toString(connections));
+    public static void set(int maxConnections) {
+        PROPERTIES.forEach(HttpLimits::setIfAbsent);
+        setIfAbsent("jdk.httpserver.maxConnections", Integer.toString(maxConnections));
         // It would close all idle ones beyond 200, and a client that is about to use one has to begin anew.
-        unlessGiven("sun.net.httpserver.maxIdleConnections", Integer.toString(connections));
+        setIfAbsent("sun.net.httpserver.maxIdleConnections", Integer.toString(maxConnections));
     }
 
-    private static void unlessGiven(String name, String value) {
+    private static void setIfAbsent(String name, String value) {
         if (System.getProperty(name) == null) {
             System.setProperty(name, value);
         }

@@ -14,7 +14,7 @@ public record Account(String platform, String name) {
     private static final Pattern NAME = Pattern.compile("[^\\s\\p{Cntrl}/]{1,100}");
 
     /** The mistake in the platform or the name, as a sentence for the sender; null if there is none. */
-    public static @Nullable String problem(String platform, String name) {
+    public static @Nullable String validationError(String platform, String name) {
         return !PLATFORM.matcher(platform).matches()
                 ? "platform: '" + platform + "' (must be 1 to 20 lower-case letters, digits or '-')"
                 : !NAME.matcher(name).matches()

@@ -32,10 +32,10 @@ public final class Bindings {
      *
      * @param version the member's version, which grows with each change; 0 if nothing was changed
      */
-    public record Answer(Result result, long version) {}
+    public record BindResponse(Result result, long version) {}
 
     /** The state of a token in the member's shard. */
-    public enum Outcome {
+    public enum TokenState {
         /** The token bound the account, which is still bound. */
         BOUND,
         /** The token is used up. */
@@ -43,14 +43,15 @@ public final class Bindings {
     }
 
     /** The member that has an account, or has reserved it. */
-    public record Owner(long member, String token, boolean settled) {}
+    public record Owner(long memberOf, String token, boolean settled) {}
 
     /**
      * The result of taking an account from a member.
      *
      * @param token the token by which the account's shard may still know the member; null if that shard has heard of the unbinding
      */
-    public record Unbound(Answer answer, @Nullable String token) {}
+    public record UnbindResponse(
+            BindResponse response, @Nullable String token) {}
 
     /** The steps of a request; each is one transaction of one shard. */
     public interface Steps {
@@ -62,13 +63,13 @@ public final class Bindings {
         Owner owner(Account account) throws ShardException;
 
         /** Account's shard: this member's reservation by this token becomes final. */
-        void own(Account account, long member, String token) throws ShardException;
+        void confirm(Account account, long member, String token) throws ShardException;
 
         /** Account's shard: this member's row of this token goes. */
         void release(Account account, long member, String token) throws ShardException;
 
         /** Member's shard: binds the account, and uses up the token. If the token has bound the account before, that counts as done. */
-        Answer bind(long member, Account account, String token) throws ShardException;
+        BindResponse bind(long member, Account account, String token) throws ShardException;
 
         /**
          * Member's shard: takes the account from the member, ends the token that bound it, and notes that the account's shard must be
@@ -76,83 +77,86 @@ public final class Bindings {
          *
          * @param key the key of this request; once it is used up, a repetition doesn't remove a later binding
          */
-        Unbound unbind(long member, Account account, String key) throws ShardException;
+        UnbindResponse unbind(long member, Account account, String key) throws ShardException;
 
         /** Member's shard: notes that the account's shard knows this token is over. The member becomes a former member of the account. */
-        void heard(long member, Account account, String token) throws ShardException;
+        void markReleased(long member, Account account, String token) throws ShardException;
 
         /** Member's shard: tells whether this token has bound the account. An unused token is void from now on. */
-        Outcome close(long member, Account account, String token) throws ShardException;
+        TokenState resolveToken(long member, Account account, String token) throws ShardException;
 
         /** Member's shard: {@link Result#BOUND} or {@link Result#FREE}. */
-        Answer look(long member, Account account) throws ShardException;
+        BindResponse lookup(long member, Account account) throws ShardException;
     }
 
     private final Steps steps;
-    private final BiConsumer<Account, ShardException> unfinished;
+    private final BiConsumer<Account, ShardException> onUnfinished;
 
     /**
      * Creates the bindings over these steps.
      *
-     * @param unfinished is told of decisions that couldn't be written to every shard; {@link #settle} does that later
+     * @param onUnfinished is told of decisions that couldn't be written to every shard; {@link #settle} does that later
      */
-    public Bindings(Steps steps, BiConsumer<Account, ShardException> unfinished) {
+    public Bindings(Steps steps, BiConsumer<Account, ShardException> onUnfinished) {
         this.steps = steps;
-        this.unfinished = unfinished;
+        this.onUnfinished = onUnfinished;
     }
 
     /** Binds an account to a member. */
-    public Answer bind(long member, Account account, String token) throws ShardException {
+    public BindResponse bind(long member, Account account, String token) throws ShardException {
         Owner owner = steps.reserve(account, member, token);
-        if (owner.token().equals(token) && owner.member() != member) {
+        if (owner.token().equals(token) && owner.memberOf() != member) {
             // One key for two members: both would find it theirs.
-            return new Answer(Result.VOID, 0);
+            return new BindResponse(Result.VOID, 0);
         }
         if (!owner.token().equals(token)) {
-            Answer now = owner.member() == member ? steps.look(member, account) : new Answer(Result.HELD, 0);
-            if (now.result() != Result.BOUND) {
-                return new Answer(Result.HELD, 0);
+            BindResponse current =
+                    owner.memberOf() == member ? steps.lookup(member, account) : new BindResponse(Result.HELD, 0);
+            if (current.result() != Result.BOUND) {
+                return new BindResponse(Result.HELD, 0);
             }
             // Its key is used up, too: a late repetition mustn't bind what was taken away since.
-            Outcome unused = steps.close(member, account, token);
-            return now;
+            TokenState unused = steps.resolveToken(member, account, token);
+            return current;
         }
-        Answer answer = steps.bind(member, account, token);
+        BindResponse response = steps.bind(member, account, token);
         try {
-            if (answer.result() == Result.BOUND) {
-                steps.own(account, member, token);
+            if (response.result() == Result.BOUND) {
+                steps.confirm(account, member, token);
             } else {
                 settle(account);
             }
         } catch (ShardException e) {
-            unfinished.accept(account, e);
+            onUnfinished.accept(account, e);
         }
-        return answer;
+        return response;
     }
 
     /** Takes an account from a member. Does nothing if the member no longer has the account, or if this key has taken it before. */
-    public Answer unbind(long member, Account account, String key) throws ShardException {
-        Unbound unbound = steps.unbind(member, account, key);
+    public BindResponse unbind(long member, Account account, String key) throws ShardException {
+        UnbindResponse unbound = steps.unbind(member, account, key);
         if (unbound.token() != null) {
             try {
-                free(member, account, unbound.token());
+                releaseAccount(member, account, unbound.token());
             } catch (ShardException e) {
-                unfinished.accept(account, e);
+                onUnfinished.accept(account, e);
             }
         }
-        return unbound.answer();
+        return unbound.response();
     }
 
     /** Tells the account's shard that a member has given the account up. */
-    public void free(long member, Account account, String token) throws ShardException {
+    public void releaseAccount(long member, Account account, String token) throws ShardException {
         steps.release(account, member, token);
-        steps.heard(member, account, token);
+        steps.markReleased(member, account, token);
     }
 
     /** The member that has an account; null if there is none. */
-    public @Nullable Long member(Account account) throws ShardException {
+    public @Nullable Long memberOf(Account account) throws ShardException {
         Owner owner = steps.owner(account);
-        return owner != null && steps.look(owner.member(), account).result() == Result.BOUND ? owner.member() : null;
+        return owner != null && steps.lookup(owner.memberOf(), account).result() == Result.BOUND
+                ? owner.memberOf()
+                : null;
     }
 
     /** Ends any unfinished request for an account, as the member's shard decides. A request that is under way finds its token void. */
@@ -161,10 +165,10 @@ public final class Bindings {
         if (owner == null) {
             return;
         }
-        if (steps.close(owner.member(), account, owner.token()) == Outcome.BOUND) {
-            steps.own(account, owner.member(), owner.token());
+        if (steps.resolveToken(owner.memberOf(), account, owner.token()) == TokenState.BOUND) {
+            steps.confirm(account, owner.memberOf(), owner.token());
         } else {
-            steps.release(account, owner.member(), owner.token());
+            steps.release(account, owner.memberOf(), owner.token());
         }
     }
 }

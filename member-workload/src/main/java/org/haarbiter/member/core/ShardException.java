@@ -7,17 +7,17 @@ public final class ShardException extends Exception {
     private static final long serialVersionUID = 1;
 
     private final String group;
-    private final boolean unknown;
+    private final boolean outcomeUnknown;
 
     /**
      * Creates the exception for one group.
      *
-     * @param unknown whether the request may have been carried out all the same
+     * @param outcomeUnknown whether the request may have been carried out all the same
      */
-    public ShardException(String group, boolean unknown, String message, @Nullable Throwable cause) {
+    public ShardException(String group, boolean outcomeUnknown, String message, @Nullable Throwable cause) {
         super(message, cause);
         this.group = group;
-        this.unknown = unknown;
+        this.outcomeUnknown = outcomeUnknown;
     }
 
     /** The group whose server gave no answer. */
@@ -26,7 +26,7 @@ public final class ShardException extends Exception {
     }
 
     /** Whether the request may have been carried out all the same. Only repeating it with the same token tells. */
-    public boolean unknown() {
-        return unknown;
+    public boolean outcomeUnknown() {
+        return outcomeUnknown;
     }
 }

@@ -25,9 +25,9 @@ public final class ShardMap {
 
     /** The bucket of a key; always the same for the same key. */
     static int bucket(String key) {
-        CRC32 sum = new CRC32();
-        sum.update(key.getBytes(StandardCharsets.UTF_8));
-        return (int) (sum.getValue() & (BUCKETS - 1));
+        CRC32 crc = new CRC32();
+        crc.update(key.getBytes(StandardCharsets.UTF_8));
+        return (int) (crc.getValue() & (BUCKETS - 1));
     }
 
     /** The shard that holds a member, and decides which accounts are bound to it. */
@@ -41,7 +41,7 @@ public final class ShardMap {
     }
 
     /** The buckets of a shard, such as {@code buckets 0-255}. */
-    public String buckets(Shard shard) {
+    public String describeBuckets(Shard shard) {
         List<Shard> all = Arrays.asList(byBucket);
         return "buckets " + all.indexOf(shard) + "-" + all.lastIndexOf(shard);
     }

@@ -20,13 +20,13 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.MemberSettings;
-import org.haarbiter.member.copies.Copies;
 import org.haarbiter.member.core.Bindings;
-import org.haarbiter.member.jobs.Upkeep;
-import org.haarbiter.member.store.Shards;
-import org.haarbiter.net.FreeEndpoint;
+import org.haarbiter.member.derived.DerivedStores;
+import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.store.ShardStore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -35,25 +35,25 @@ import picocli.CommandLine;
 
 /** What the service answers without any shard: its one group has a server that takes connections, and never says a word. */
 class MemberServerTest {
-    private static final int PATIENCE_MILLIS = 2_500;
+    private static final int GRACE_MILLIS = 2_500;
 
     /** More than three times as many as the service has threads. */
-    private static final int MANY = 1_000;
+    private static final int REQUESTS = 1_000;
 
     /** A machine that stands still for a second or two spoils one. */
-    private static final int TRIES = 5;
+    private static final int ATTEMPTS = 5;
 
     @TempDir
     private Path directory = Path.of("");
 
     private final HttpClient client = HttpClient.newHttpClient();
-    private final List<AutoCloseable> open = new ArrayList<>();
+    private final List<AutoCloseable> resources = new ArrayList<>();
     private String url = "";
 
     @BeforeEach
     void start() throws Exception {
-        ServerSocket mute = new ServerSocket(0, 500, InetAddress.getLoopbackAddress());
-        open.add(mute);
+        ServerSocket unresponsive = new ServerSocket(0, 500, InetAddress.getLoopbackAddress());
+        resources.add(unresponsive);
         Path credentials = Files.createFile(
                 directory.resolve("member-credentials.yaml"),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
@@ -65,23 +65,23 @@ class MemberServerTest {
                 credentials-file: member-credentials.yaml
                 patience-millis: %d
                 groups: {a: {writes: 127.0.0.1, port: %d, buckets: 0-4095}}
-                """.formatted(listen, PATIENCE_MILLIS, mute.getLocalPort())));
-        Shards shards = new Shards(settings, settings.access().patienceMillis());
-        Copies copies = new Copies(settings);
-        Bindings bindings = new Bindings(shards, MemberServer::unfinished);
-        Upkeep upkeep = new Upkeep(settings, shards, bindings, copies, null);
-        open.addAll(List.of(shards, copies, upkeep, new MemberServer(settings, shards, bindings, copies, upkeep)));
+                """.formatted(listen, GRACE_MILLIS, unresponsive.getLocalPort())));
+        ShardStore shards = new ShardStore(settings, settings.access().graceMillis());
+        DerivedStores stores = new DerivedStores(settings);
+        Bindings bindings = new Bindings(shards, MemberServer::logUnfinished);
+        OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, null);
+        resources.addAll(List.of(shards, stores, relay, new MemberServer(settings, shards, bindings, stores, relay)));
         url = "http://" + listen;
     }
 
     @AfterEach
-    void end() throws Exception {
-        for (int i = open.size() - 1; i >= 0; i--) {
-            open.get(i).close();
+    void stop() throws Exception {
+        for (int i = resources.size() - 1; i >= 0; i--) {
+            resources.get(i).close();
         }
     }
 
-    private CompletableFuture<HttpResponse<String>> ask(String method, String path, String... headers) {
+    private CompletableFuture<HttpResponse<String>> send(String method, String path, String... headers) {
         HttpRequest.Builder request =
                 HttpRequest.newBuilder(URI.create(url + path)).method(method, HttpRequest.BodyPublishers.noBody());
         if (headers.length > 0) {
@@ -90,40 +90,41 @@ class MemberServerTest {
         return client.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString());
     }
 
-    private void refuses(String sentence, String method, String path, String... headers) {
-        HttpResponse<String> answer = ask(method, path, headers).join();
-        assertThat(answer.statusCode()).as(answer.body()).isEqualTo(400);
-        assertThat(answer.body()).contains(sentence).contains("(must be ");
+    private void assertBadRequest(String message, String method, String path, String... headers) {
+        HttpResponse<String> response = send(method, path, headers).join();
+        assertThat(response.statusCode()).as(response.body()).isEqualTo(400);
+        assertThat(response.body()).contains(message).contains("(must be ");
     }
 
     @Test
-    void aWrongRequestIsToldWhichFieldAndWhatWasExpected() {
+    void badRequestNamesFieldAndExpectedValue() {
         String account = "/members/7/accounts/wechat/anna";
-        refuses("Idempotency-Key: missing", "POST", "/members");
-        refuses("Idempotency-Key: 'short'", "PUT", account, "Idempotency-Key", "short");
-        refuses("member: 'seven'", "GET", "/members/seven");
-        refuses("member: '99999999999999999999'", "GET", "/members/99999999999999999999");
-        refuses("Min-Version: 'new'", "GET", "/members/7", "Min-Version", "new");
-        refuses("platform: 'WeChat'", "PUT", "/members/7/accounts/WeChat/anna", "Idempotency-Key", "long-enough");
-        refuses("account: 'an na'", "GET", "/accounts/wechat/an%20na");
+        assertBadRequest("Idempotency-Key: missing", "POST", "/members");
+        assertBadRequest("Idempotency-Key: 'short'", "PUT", account, "Idempotency-Key", "short");
+        assertBadRequest("member: 'seven'", "GET", "/members/seven");
+        assertBadRequest("member: '99999999999999999999'", "GET", "/members/99999999999999999999");
+        assertBadRequest("Min-Version: 'new'", "GET", "/members/7", "Min-Version", "new");
+        assertBadRequest(
+                "platform: 'WeChat'", "PUT", "/members/7/accounts/WeChat/anna", "Idempotency-Key", "long-enough");
+        assertBadRequest("account: 'an na'", "GET", "/accounts/wechat/an%20na");
         // Latin-1: two such names would become one.
-        refuses("(must be UTF-8", "GET", "/accounts/wechat/Andr%E9");
-        refuses("?platform=", "GET", "/members?platform=");
+        assertBadRequest("(must be UTF-8", "GET", "/accounts/wechat/Andr%E9");
+        assertBadRequest("?platform=", "GET", "/members?platform=");
     }
 
     /** A verdict over an empty ledger would be true whatever has happened. */
     @Test
-    void aLoadThatReachesNobodyLeavesTheLedgerAndAnEmptyOneIsNotJudged() throws IOException {
+    void failedLoadKeepsLedgerAndInvalidLedgerIsRejected() throws IOException {
         String ledger =
                 Files.writeString(directory.resolve("ledger"), "earlier").toString();
         assertThat(MemberMain.execute("load", "--url", "http://127.0.0.1:1", "--ledger", ledger))
                 .isNotZero();
         assertThat(Path.of(ledger)).hasContent("earlier");
         String settings = directory.resolve("member.yaml").toString();
-        for (String wrong : List.of("", "{}", "null", "junk")) {
-            Files.writeString(Path.of(ledger), wrong);
+        for (String content : List.of("", "{}", "null", "junk")) {
+            Files.writeString(Path.of(ledger), content);
             assertThat(MemberMain.execute("--config", settings, "verify", "--ledger", ledger))
-                    .as(wrong)
+                    .as(content)
                     .isEqualTo(CommandLine.ExitCode.USAGE);
         }
         assertThat(MemberMain.execute("load", "--url", "localhost:8080", "--ledger", ledger))
@@ -132,47 +133,47 @@ class MemberServerTest {
 
     /** The limits kept each path, and 800 of these took the service's heap. */
     @Test
-    void aVeryLongRequestIsNotRead() {
-        assertThatThrownBy(() -> ask("GET", "/members/" + "7".repeat(300_000)).join())
+    void rejectsOversizedRequest() {
+        assertThatThrownBy(() -> send("GET", "/members/" + "7".repeat(300_000)).join())
                 .hasCauseInstanceOf(IOException.class);
-        refuses("member: '777", "GET", "/members/" + "7".repeat(5_000));
+        assertBadRequest("member: '777", "GET", "/members/" + "7".repeat(5_000));
     }
 
     /** A web page that lets its own name lead here would otherwise read members' accounts. */
     @Test
-    void aForeignHostIsRefused() throws IOException {
+    void rejectsUnknownHostHeader() throws IOException {
         URI service = URI.create(url);
         // Java's HTTP client lets nobody choose this header.
-        try (Socket page = new Socket(service.getHost(), service.getPort())) {
-            page.getOutputStream()
+        try (Socket socket = new Socket(service.getHost(), service.getPort())) {
+            socket.getOutputStream()
                     .write("GET /metrics HTTP/1.1\r\nHost: page.example\r\nConnection: close\r\n\r\n"
                             .getBytes(StandardCharsets.US_ASCII));
-            String answer = new String(page.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            assertThat(answer).startsWith("HTTP/1.1 403 ").contains("the request is for host 'page.example'");
+            String response = new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            assertThat(response).startsWith("HTTP/1.1 403 ").contains("the request is for host 'page.example'");
         }
     }
 
     /** {@code MemberShardsIT} sees that the clients of other groups aren't slower for it. */
     @Test
-    void theClientsOfASilentGroupAreToldToAskAgain() {
-        List<CompletableFuture<HttpResponse<String>>> all = new ArrayList<>();
-        for (int i = 1; i <= MANY; i++) {
-            all.add(ask("GET", "/members/" + i));
+    void unresponsiveGroupYieldsRetryAfter() {
+        List<CompletableFuture<HttpResponse<String>>> futures = new ArrayList<>();
+        for (int i = 1; i <= REQUESTS; i++) {
+            futures.add(send("GET", "/members/" + i));
         }
-        for (CompletableFuture<HttpResponse<String>> one : all) {
-            HttpResponse<String> answer = one.join();
-            assertThat(answer.statusCode()).as(answer.body()).isEqualTo(503);
-            assertThat(answer.headers().firstValue("Retry-After")).contains("1");
-            assertThat(answer.body()).contains("group a doesn't answer");
+        for (CompletableFuture<HttpResponse<String>> future : futures) {
+            HttpResponse<String> response = future.join();
+            assertThat(response.statusCode()).as(response.body()).isEqualTo(503);
+            assertThat(response.headers().firstValue("Retry-After")).contains("1");
+            assertThat(response.body()).contains("group a doesn't answer");
         }
         // By now it has been away for longer than anybody waits: each client hears that at once, also if it is the only
         // one.
-        List<Duration> took = new ArrayList<>();
-        for (int i = 0; i < TRIES; i++) {
-            long began = System.nanoTime();
-            assertThat(ask("GET", "/members/1").join().statusCode()).isEqualTo(503);
-            took.add(Duration.ofNanos(System.nanoTime() - began));
+        List<Duration> durations = new ArrayList<>();
+        for (int i = 0; i < ATTEMPTS; i++) {
+            long startNanos = System.nanoTime();
+            assertThat(send("GET", "/members/1").join().statusCode()).isEqualTo(503);
+            durations.add(Duration.ofNanos(System.nanoTime() - startNanos));
         }
-        assertThat(Collections.min(took)).isLessThan(Duration.ofMillis(PATIENCE_MILLIS / 2));
+        assertThat(Collections.min(durations)).isLessThan(Duration.ofMillis(GRACE_MILLIS / 2));
     }
 }

@@ -10,11 +10,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import org.haarbiter.member.core.Bindings.Answer;
-import org.haarbiter.member.core.Bindings.Outcome;
+import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.Bindings.Owner;
 import org.haarbiter.member.core.Bindings.Result;
-import org.haarbiter.member.core.Bindings.Unbound;
+import org.haarbiter.member.core.Bindings.TokenState;
+import org.haarbiter.member.core.Bindings.UnbindResponse;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -26,65 +26,69 @@ class BindingsTest {
     private static final Account ACCOUNT = new Account("wechat", "anna");
 
     /** What the shards hold of the account. */
-    private record Shards(
-            @Nullable Owner owner, Map<Long, String> bound, Map<String, Outcome> tokens, Map<String, Long> givenUp) {
-        static final Shards EMPTY = new Shards(null, Map.of(), Map.of(), Map.of());
+    private record ShardState(
+            @Nullable Owner owner,
+            Map<Long, String> bound,
+            Map<String, TokenState> tokens,
+            Map<String, Long> pendingReleases) {
+        static final ShardState EMPTY = new ShardState(null, Map.of(), Map.of(), Map.of());
 
-        Shards with(@Nullable Owner next) {
-            return new Shards(next, bound, tokens, givenUp);
+        ShardState with(@Nullable Owner next) {
+            return new ShardState(next, bound, tokens, pendingReleases);
         }
 
-        Shards givenUp(String token, @Nullable Long member) {
-            TreeMap<String, Long> all = new TreeMap<>(givenUp);
+        ShardState pendingReleases(String token, @Nullable Long member) {
+            TreeMap<String, Long> updated = new TreeMap<>(pendingReleases);
             if (member == null) {
-                all.remove(token);
+                updated.remove(token);
             } else {
-                all.put(token, member);
+                updated.put(token, member);
             }
-            return new Shards(owner, bound, tokens, Map.copyOf(all));
+            return new ShardState(owner, bound, tokens, Map.copyOf(updated));
         }
 
-        Shards with(Map<Long, String> nextBound, String token, Outcome outcome) {
-            TreeMap<String, Outcome> all = new TreeMap<>(tokens);
-            all.put(token, outcome);
-            return new Shards(owner, nextBound, Map.copyOf(all), givenUp);
+        ShardState with(Map<Long, String> nextBound, String token, TokenState outcome) {
+            TreeMap<String, TokenState> updated = new TreeMap<>(tokens);
+            updated.put(token, outcome);
+            return new ShardState(owner, nextBound, Map.copyOf(updated), pendingReleases);
         }
     }
 
     /** One request, or one who settles: what it was answered so far, and its end. */
-    private record Progress(List<Object> answers, @Nullable Object end) {}
+    private record Progress(
+            List<Object> responses, @Nullable Object result) {}
 
-    private record State(Shards shards, List<Progress> all) {}
+    private record State(ShardState shards, List<Progress> requests) {}
 
     private interface Request {
         Object run(Bindings bindings) throws ShardException;
     }
 
     /** Has done its one step. */
-    private static final class Pause extends RuntimeException {
+    private static final class YieldException extends RuntimeException {
         private static final long serialVersionUID = 1;
     }
 
     /** Each member has a shard of his own, which knows nothing of the tokens in others. */
-    private static String used(long member, String token) {
+    private static String tokenKey(long member, String token) {
         return member + ":" + token;
     }
 
-    private static String token(String used) {
-        return used.substring(used.indexOf(':') + 1);
+    private static String token(String tokenKey) {
+        return tokenKey.substring(tokenKey.indexOf(':') + 1);
     }
 
-    private static final Object NOBODY = "nobody";
+    private static final Object NO_OWNER = "nobody";
 
     /** Answers what is known, takes one step on the shards, and ends the run there. */
-    private static final class OneStep implements Bindings.Steps {
-        private final List<Object> known;
-        private Shards shards;
-        private int at;
-        private @Nullable Object fresh;
+    private static final class SingleStepShards implements Bindings.Steps {
+        private final List<Object> recorded;
+        private ShardState shards;
+        private int position;
+        private @Nullable Object newResponse;
 
-        OneStep(List<Object> known, Shards shards) {
-            this.known = known;
+        SingleStepShards(List<Object> recorded, ShardState shards) {
+            this.recorded = recorded;
             this.shards = shards;
         }
 
@@ -93,15 +97,15 @@ class BindingsTest {
         }
 
         private Object next(Step step) {
-            if (at < known.size()) {
-                return known.get(at++);
+            if (position < recorded.size()) {
+                return recorded.get(position++);
             }
-            if (fresh != null) {
-                throw new Pause();
+            if (newResponse != null) {
+                throw new YieldException();
             }
-            Object answer = step.take();
-            fresh = answer;
-            return answer;
+            Object response = step.take();
+            newResponse = response;
+            return response;
         }
 
         @Override
@@ -115,16 +119,16 @@ class BindingsTest {
 
         @Override
         public @Nullable Owner owner(Account account) {
-            Object owner = next(() -> shards.owner() == null ? NOBODY : shards.owner());
-            return owner.equals(NOBODY) ? null : (Owner) owner;
+            Object owner = next(() -> shards.owner() == null ? NO_OWNER : shards.owner());
+            return owner.equals(NO_OWNER) ? null : (Owner) owner;
         }
 
         @Override
-        public void own(Account account, long member, String token) {
+        public void confirm(Account account, long member, String token) {
             Object unused = next(() -> {
                 Owner owner = shards.owner();
-                if (owner != null && owner.member() == member && owner.token().equals(token)) {
-                    shards = shards.with(new Owner(owner.member(), token, true));
+                if (owner != null && owner.memberOf() == member && owner.token().equals(token)) {
+                    shards = shards.with(new Owner(owner.memberOf(), token, true));
                 }
                 return "owned";
             });
@@ -134,7 +138,7 @@ class BindingsTest {
         public void release(Account account, long member, String token) {
             Object unused = next(() -> {
                 Owner owner = shards.owner();
-                if (owner != null && owner.member() == member && owner.token().equals(token)) {
+                if (owner != null && owner.memberOf() == member && owner.token().equals(token)) {
                     shards = shards.with(null);
                 }
                 return "released";
@@ -142,112 +146,113 @@ class BindingsTest {
         }
 
         @Override
-        public Answer bind(long member, Account account, String token) {
-            return (Answer) next(() -> {
-                Outcome before = shards.tokens().get(used(member, token));
+        public BindResponse bind(long member, Account account, String token) {
+            return (BindResponse) next(() -> {
+                TokenState before = shards.tokens().get(tokenKey(member, token));
                 if (before != null) {
-                    return new Answer(before == Outcome.BOUND ? Result.BOUND : Result.VOID, 0);
+                    return new BindResponse(before == TokenState.BOUND ? Result.BOUND : Result.VOID, 0);
                 }
                 if (shards.bound().containsKey(member)) {
-                    return new Answer(Result.PLATFORM_TAKEN, 0);
+                    return new BindResponse(Result.PLATFORM_TAKEN, 0);
                 }
                 TreeMap<Long, String> bound = new TreeMap<>(shards.bound());
                 bound.put(member, token);
-                shards = shards.with(Map.copyOf(bound), used(member, token), Outcome.BOUND);
-                return new Answer(Result.BOUND, 1);
+                shards = shards.with(Map.copyOf(bound), tokenKey(member, token), TokenState.BOUND);
+                return new BindResponse(Result.BOUND, 1);
             });
         }
 
         @Override
-        public Unbound unbind(long member, Account account, String key) {
-            return (Unbound) next(() -> {
+        public UnbindResponse unbind(long member, Account account, String key) {
+            return (UnbindResponse) next(() -> {
                 String token = shards.bound().get(member);
-                boolean first = !shards.tokens().containsKey(used(member, key));
+                boolean first = !shards.tokens().containsKey(tokenKey(member, key));
                 if (first) {
-                    shards = shards.with(shards.bound(), used(member, key), Outcome.OVER);
+                    shards = shards.with(shards.bound(), tokenKey(member, key), TokenState.OVER);
                 }
                 if (first && token != null) {
                     TreeMap<Long, String> bound = new TreeMap<>(shards.bound());
                     bound.remove(member);
-                    shards = shards.with(Map.copyOf(bound), used(member, token), Outcome.OVER)
-                            .givenUp(used(member, token), member);
+                    shards = shards.with(Map.copyOf(bound), tokenKey(member, token), TokenState.OVER)
+                            .pendingReleases(tokenKey(member, token), member);
                 }
-                return new Unbound(
-                        new Answer(Result.FREE, 1),
-                        shards.givenUp().entrySet().stream()
-                                .filter(left -> left.getValue() == member)
-                                .map(left -> token(left.getKey()))
+                return new UnbindResponse(
+                        new BindResponse(Result.FREE, 1),
+                        shards.pendingReleases().entrySet().stream()
+                                .filter(entry -> entry.getValue() == member)
+                                .map(entry -> token(entry.getKey()))
                                 .findFirst()
                                 .orElse(null));
             });
         }
 
         @Override
-        public void heard(long member, Account account, String token) {
+        public void markReleased(long member, Account account, String token) {
             Object unused = next(() -> {
-                shards = shards.givenUp(used(member, token), null);
+                shards = shards.pendingReleases(tokenKey(member, token), null);
                 return "heard";
             });
         }
 
         @Override
-        public Outcome close(long member, Account account, String token) {
-            return (Outcome) next(() -> {
-                if (!shards.tokens().containsKey(used(member, token))) {
-                    shards = shards.with(shards.bound(), used(member, token), Outcome.OVER);
+        public TokenState resolveToken(long member, Account account, String token) {
+            return (TokenState) next(() -> {
+                if (!shards.tokens().containsKey(tokenKey(member, token))) {
+                    shards = shards.with(shards.bound(), tokenKey(member, token), TokenState.OVER);
                 }
-                return shards.tokens().getOrDefault(used(member, token), Outcome.OVER);
+                return shards.tokens().getOrDefault(tokenKey(member, token), TokenState.OVER);
             });
         }
 
         @Override
-        public Answer look(long member, Account account) {
-            return (Answer) next(() -> new Answer(shards.bound().containsKey(member) ? Result.BOUND : Result.FREE, 0));
+        public BindResponse lookup(long member, Account account) {
+            return (BindResponse)
+                    next(() -> new BindResponse(shards.bound().containsKey(member) ? Result.BOUND : Result.FREE, 0));
         }
     }
 
-    private static Bindings over(OneStep steps) {
+    private static Bindings newBindings(SingleStepShards steps) {
         return new Bindings(steps, (account, e) -> {
             throw new IllegalStateException(e);
         });
     }
 
-    private static State step(State state, int which, Request request) throws ShardException {
-        Progress before = state.all().get(which);
-        OneStep steps = new OneStep(before.answers(), state.shards());
-        Object end = null;
+    private static State step(State state, int index, Request request) throws ShardException {
+        Progress before = state.requests().get(index);
+        SingleStepShards steps = new SingleStepShards(before.responses(), state.shards());
+        Object result = null;
         try {
-            end = request.run(over(steps));
-        } catch (Pause e) {
+            result = request.run(newBindings(steps));
+        } catch (YieldException e) {
             // It has more to do.
         }
-        List<Object> answers = new ArrayList<>(before.answers());
-        if (steps.fresh != null) {
-            answers.add(steps.fresh);
+        List<Object> responses = new ArrayList<>(before.responses());
+        if (steps.newResponse != null) {
+            responses.add(steps.newResponse);
         }
-        List<Progress> all = new ArrayList<>(state.all());
-        all.set(which, new Progress(List.copyOf(answers), end));
-        return new State(steps.shards, List.copyOf(all));
+        List<Progress> requests = new ArrayList<>(state.requests());
+        requests.set(index, new Progress(List.copyOf(responses), result));
+        return new State(steps.shards, List.copyOf(requests));
     }
 
     /** What is left when everybody has died and the service has ended what they had begun: only that which it would look at. */
-    private static Shards settled(Shards shards) throws ShardException {
-        Shards now = shards;
-        if (now.owner() != null && !now.owner().settled()) {
-            now = run(now, BindingsTest::settle);
+    private static ShardState settleAll(ShardState shards) throws ShardException {
+        ShardState current = shards;
+        if (current.owner() != null && !current.owner().settled()) {
+            current = run(current, BindingsTest::settle);
         }
-        for (Map.Entry<String, Long> left : shards.givenUp().entrySet()) {
-            now = run(now, bindings -> {
-                bindings.free(left.getValue(), ACCOUNT, token(left.getKey()));
+        for (Map.Entry<String, Long> entry : shards.pendingReleases().entrySet()) {
+            current = run(current, bindings -> {
+                bindings.releaseAccount(entry.getValue(), ACCOUNT, token(entry.getKey()));
                 return "free";
             });
         }
-        return now;
+        return current;
     }
 
-    private static Shards run(Shards shards, Request request) throws ShardException {
+    private static ShardState run(ShardState shards, Request request) throws ShardException {
         State state = new State(shards, List.of(new Progress(List.of(), null)));
-        while (state.all().get(0).end() == null) {
+        while (state.requests().get(0).result() == null) {
             state = step(state, 0, request);
         }
         return state.shards();
@@ -255,24 +260,27 @@ class BindingsTest {
 
     private static int explore(List<Request> requests) throws ShardException {
         State start = new State(
-                Shards.EMPTY,
+                ShardState.EMPTY,
                 requests.stream().map(request -> new Progress(List.of(), null)).toList());
         Set<State> seen = new HashSet<>(Set.of(start));
-        Deque<State> left = new ArrayDeque<>(seen);
-        while (!left.isEmpty()) {
-            State state = left.poll();
+        Deque<State> queue = new ArrayDeque<>(seen);
+        while (!queue.isEmpty()) {
+            State state = queue.poll();
             assertThat(state.shards().bound())
                     .as("members of one account, %s", state)
                     .hasSizeLessThan(2);
-            Shards end = settled(state.shards());
-            assertThat(end.owner() == null ? Set.of() : Set.of(end.owner().member()))
+            ShardState finalState = settleAll(state.shards());
+            assertThat(
+                            finalState.owner() == null
+                                    ? Set.of()
+                                    : Set.of(finalState.owner().memberOf()))
                     .as("its owner and its binding, once all have died, %s", state)
-                    .isEqualTo(end.bound().keySet());
+                    .isEqualTo(finalState.bound().keySet());
             for (int i = 0; i < requests.size(); i++) {
-                if (state.all().get(i).end() == null) {
+                if (state.requests().get(i).result() == null) {
                     State next = step(state, i, requests.get(i));
                     if (seen.add(next)) {
-                        left.add(next);
+                        queue.add(next);
                     }
                 }
             }
@@ -286,7 +294,7 @@ class BindingsTest {
     }
 
     @Test
-    void noAccountHasTwoMembersHoweverRequestsAndDeathsFall() throws Exception {
+    void accountHasOneMemberUnderAllInterleavingsAndCrashes() throws Exception {
         int states = explore(List.of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
                 bindings -> bindings.bind(2, ACCOUNT, "b"),
@@ -313,8 +321,8 @@ class BindingsTest {
 
     /** As by a client that never had the first answer, while somebody has bound the account again. */
     @Test
-    void whoTakesAnAccountAwayTwiceTakesNothingNewer() throws Exception {
-        Shards shards = Shards.EMPTY;
+    void repeatedUnbindKeepsNewerBinding() throws Exception {
+        ShardState shards = ShardState.EMPTY;
         for (Request request : List.<Request>of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
                 bindings -> bindings.unbind(1, ACCOUNT, "x"),
@@ -328,8 +336,8 @@ class BindingsTest {
     }
 
     @Test
-    void whoFoundTheAccountHisAlreadyBindsNothingWhenHisRequestComesAgain() throws Exception {
-        Shards shards = Shards.EMPTY;
+    void retriedRedundantBindDoesNotRebindAfterUnbind() throws Exception {
+        ShardState shards = ShardState.EMPTY;
         for (Request request : List.<Request>of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
                 bindings -> bindings.bind(1, ACCOUNT, "b"),
@@ -342,7 +350,7 @@ class BindingsTest {
     }
 
     @Test
-    void oneTokenForTwoMembersGivesTheAccountToOne() throws Exception {
+    void tokenSharedByTwoMembersBindsOnlyOne() throws Exception {
         explore(List.of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
                 bindings -> bindings.bind(2, ACCOUNT, "a"),
@@ -355,12 +363,12 @@ class BindingsTest {
     }
 
     @Test
-    void whoAsksAloneGetsTheAccountAndMayAskAgain() throws Exception {
-        State state = new State(Shards.EMPTY, List.of(new Progress(List.of(), null)));
-        while (state.all().get(0).end() == null) {
+    void uncontendedBindSucceeds() throws Exception {
+        State state = new State(ShardState.EMPTY, List.of(new Progress(List.of(), null)));
+        while (state.requests().get(0).result() == null) {
             state = step(state, 0, bindings -> bindings.bind(1, ACCOUNT, "a"));
         }
-        assertThat(state.all().get(0).end()).isEqualTo(new Answer(Result.BOUND, 1));
+        assertThat(state.requests().get(0).result()).isEqualTo(new BindResponse(Result.BOUND, 1));
         assertThat(state.shards().owner()).isEqualTo(new Owner(1, "a", true));
     }
 }

@@ -12,7 +12,7 @@ class ShardMapTest {
             IntStream.range(0, 16).mapToObj(i -> new Shard("g", "s" + i)).toList();
 
     @Test
-    void keysStayWhereTheyAreForEver() {
+    void bucketOfKeyIsStable() {
         assertThat(ShardMap.bucket("1")).isEqualTo(0xfb7);
         assertThat(ShardMap.bucket("wechat:anna")).isEqualTo(ShardMap.bucket("wechat:anna"));
     }
@@ -31,10 +31,10 @@ class ShardMapTest {
     }
 
     @Test
-    void accountsThatWouldBreakAKeyAreRefused() {
-        assertThat(Account.problem("wechat", "Änna@home")).isNull();
-        assertThat(Account.problem("WeChat", "anna")).startsWith("platform: 'WeChat' (must be");
-        assertThat(Account.problem("wechat", "an na")).startsWith("account: 'an na' (must be");
-        assertThat(Account.problem("wechat", "")).startsWith("account: ''");
+    void rejectsAccountsThatWouldBreakKey() {
+        assertThat(Account.validationError("wechat", "Änna@home")).isNull();
+        assertThat(Account.validationError("WeChat", "anna")).startsWith("platform: 'WeChat' (must be");
+        assertThat(Account.validationError("wechat", "an na")).startsWith("account: 'an na' (must be");
+        assertThat(Account.validationError("wechat", "")).startsWith("account: ''");
     }
 }

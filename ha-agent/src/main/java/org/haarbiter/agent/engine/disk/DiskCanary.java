@@ -14,9 +14,9 @@ import java.nio.file.attribute.UserPrincipal;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,41 +27,41 @@ import org.slf4j.LoggerFactory;
  */
 public final class DiskCanary implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskCanary.class);
-    private static final int CLOSING_MILLIS = 1_000;
-    private static final int BYTES = 4096;
+    private static final int CLOSE_TIMEOUT_MILLIS = 1_000;
+    private static final int BLOCK_BYTES = 4096;
     private static final long INTERVAL_NANOS = 1_000_000_000;
-    private static final long LEAST_FREE_BYTES = 1 << 20;
+    private static final long MIN_FREE_BYTES = 1 << 20;
 
     private final Path directory;
     private final Path file;
-    private final int diskMillis;
+    private final int diskTimeoutMillis;
     private final BooleanSupplier adopted;
-    private final ByteBuffer block = ByteBuffer.allocateDirect(BYTES);
+    private final ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
     private final Thread thread;
     private volatile boolean closed;
 
     /** The start time of the write that is under way; 0 while there is none. */
-    private volatile long beganNanos;
+    private volatile long writeStartNanos;
 
-    private volatile boolean worked;
-    private volatile @Nullable String refused;
+    private volatile boolean everSucceeded;
+    private volatile @Nullable String writeError;
     private volatile @Nullable Problem unavailable;
 
-    private volatile @Nullable Problem asRoot;
+    private volatile @Nullable Problem rootProblem;
 
     /** A fault of the disk. */
-    public record Trouble(ServerState state, String detail) {}
+    public record DiskFailure(ServerState state, String detail) {}
 
     /**
      * Nothing is written before {@link #start}.
      *
      * @param adopted while false, the canary only checks the directory's permissions and free space, and writes nothing
      */
-    public DiskCanary(Path directory, int diskMillis, BooleanSupplier adopted) {
+    public DiskCanary(Path directory, int diskTimeoutMillis, BooleanSupplier adopted) {
         this.adopted = adopted;
         this.directory = directory;
         this.file = directory.resolve(".ha-arbiter-canary");
-        this.diskMillis = diskMillis;
+        this.diskTimeoutMillis = diskTimeoutMillis;
         this.thread = new Thread(this::run, "disk-canary");
         thread.setDaemon(true);
     }
@@ -72,17 +72,17 @@ public final class DiskCanary implements AutoCloseable {
     }
 
     /** The disk's current fault; null if there is none. */
-    public @Nullable Trouble trouble() {
-        long began = beganNanos;
-        long millis = began == 0 ? 0 : (System.nanoTime() - began) / 1_000_000;
-        if (millis >= diskMillis) {
-            return new Trouble(
+    public @Nullable DiskFailure failure() {
+        long startNanos = writeStartNanos;
+        long elapsedMillis = startNanos == 0 ? 0 : (System.nanoTime() - startNanos) / 1_000_000;
+        if (elapsedMillis >= diskTimeoutMillis) {
+            return new DiskFailure(
                     ServerState.HUNG,
-                    "the disk of " + directory + " doesn't answer: a write of 4 KiB has taken " + millis
-                            + " ms (must be less than " + diskMillis + ")");
+                    "the disk of " + directory + " doesn't answer: a write of 4 KiB has taken " + elapsedMillis
+                            + " ms (must be less than " + diskTimeoutMillis + ")");
         }
-        String said = refused;
-        return said == null ? null : new Trouble(ServerState.REFUSING, said);
+        String error = writeError;
+        return error == null ? null : new DiskFailure(ServerState.REFUSING, error);
     }
 
     /** Why the disk can't be watched; null where it is. */
@@ -91,18 +91,18 @@ public final class DiskCanary implements AutoCloseable {
     }
 
     /** A problem if the agent writes as root into the directory of a user who may put links there; null otherwise. */
-    public @Nullable Problem asRoot() {
-        return asRoot;
+    public @Nullable Problem rootProblem() {
+        return rootProblem;
     }
 
     private void run() {
         FileStore store = null;
         while (!closed) {
-            beganNanos = System.nanoTime();
+            writeStartNanos = System.nanoTime();
             try {
                 if (adopted.getAsBoolean()) {
                     write();
-                    worked = true;
+                    everSucceeded = true;
                 } else {
                     directory.getFileSystem().provider().checkAccess(directory, AccessMode.WRITE);
                 }
@@ -111,35 +111,36 @@ public final class DiskCanary implements AutoCloseable {
                     // Once: it reads the whole table of mounts.
                     store = Files.getFileStore(directory);
                     UserPrincipal owner = Files.getOwner(directory);
-                    asRoot = ServerProcess.ownUser() != 0 || owner.getName().equals("root")
-                            ? null
-                            : Problem.info(
-                                    ProblemCode.AGENT_RUNS_AS_ROOT,
-                                    "The agent runs as root, but its server runs as " + owner.getName() + ".",
-                                    "Run the agent as " + owner.getName() + ", as its systemd unit does.");
+                    rootProblem =
+                            ServerProcess.effectiveUid() != 0 || owner.getName().equals("root")
+                                    ? null
+                                    : Problem.info(
+                                            ProblemCode.AGENT_RUNS_AS_ROOT,
+                                            "The agent runs as root, but its server runs as " + owner.getName() + ".",
+                                            "Run the agent as " + owner.getName() + ", as its systemd unit does.");
                 }
-                long free = store.getUsableSpace();
-                refused = free >= LEAST_FREE_BYTES
+                long freeBytes = store.getUsableSpace();
+                writeError = freeBytes >= MIN_FREE_BYTES
                         ? null
-                        : "the disk of " + directory + " is full: " + free + " bytes free (must be at least "
-                                + LEAST_FREE_BYTES + "): make room";
+                        : "the disk of " + directory + " is full: " + freeBytes + " bytes free (must be at least "
+                                + MIN_FREE_BYTES + "): make room";
             } catch (FileAlreadyExistsException e) {
                 LOG.debug("{} was made by somebody else meanwhile", file);
             } catch (AccessDeniedException | NoSuchFileException e) {
-                unavailable = unmonitored(e.toString());
+                unavailable = notMonitoredProblem(e.toString());
             } catch (IOException e) {
-                if (worked) {
-                    refused = "the disk of " + directory + " refuses a write of 4 KiB: " + e.getMessage();
+                if (everSucceeded) {
+                    writeError = "the disk of " + directory + " refuses a write of 4 KiB: " + e.getMessage();
                 } else {
-                    unavailable = unmonitored(String.valueOf(e.getMessage()));
+                    unavailable = notMonitoredProblem(String.valueOf(e.getMessage()));
                 }
             }
-            beganNanos = 0;
+            writeStartNanos = 0;
             LockSupport.parkNanos(this, INTERVAL_NANOS);
         }
     }
 
-    private Problem unmonitored(String error) {
+    private Problem notMonitoredProblem(String error) {
         return Problem.warning(
                 ProblemCode.DISK_NOT_MONITORED,
                 "The disk is not monitored, because the agent cannot write " + file + ": " + error + ".",
@@ -151,7 +152,7 @@ public final class DiskCanary implements AutoCloseable {
      * (a host check, an ending agent) has created the file in between, that is no fault of the disk.
      */
     private void write() throws IOException {
-        try (FileChannel channel = Durable.anew(file)) {
+        try (FileChannel channel = DurableFiles.recreate(file)) {
             block.clear();
             while (block.hasRemaining()) {
                 channel.write(block);
@@ -166,7 +167,7 @@ public final class DiskCanary implements AutoCloseable {
         closed = true;
         LockSupport.unpark(thread);
         try {
-            thread.join(CLOSING_MILLIS);
+            thread.join(CLOSE_TIMEOUT_MILLIS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

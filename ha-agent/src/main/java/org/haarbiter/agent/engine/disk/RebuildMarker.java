@@ -6,9 +6,9 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,97 +22,97 @@ public final class RebuildMarker {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildMarker.class);
 
     /** The donor value for a log reset, when no rebuild has begun. */
-    private static final String RESET = "log-reset";
+    private static final String LOG_RESET = "log-reset";
 
     private final Path directory;
     private final Path file;
-    private volatile @Nullable Note note;
+    private volatile @Nullable Content content;
 
     /**
      * The marker's content.
      *
      * @param donor the donor, as an endpoint; a placeholder if the file can't be read
-     * @param before identifies the last copy that the server had completed before
+     * @param previousCloneId identifies the last copy that the server had completed before
      */
-    public record Note(String donor, String before) {}
+    public record Content(String donor, String previousCloneId) {}
 
     /** Reads the marker that an earlier agent has left, if any. */
     public RebuildMarker(Path stateDirectory) {
         this.directory = stateDirectory;
         this.file = stateDirectory.resolve("rebuilding");
-        this.note = read();
+        this.content = read();
     }
 
-    private @Nullable Note read() {
+    private @Nullable Content read() {
         try {
             List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
-            return new Note(lines.isEmpty() ? "?" : lines.get(0), lines.size() < 2 ? "?" : lines.get(1));
+            return new Content(lines.isEmpty() ? "?" : lines.get(0), lines.size() < 2 ? "?" : lines.get(1));
         } catch (NoSuchFileException e) {
             return null;
         } catch (IOException e) {
             // Somebody may have written it: not knowing counts as there.
             LOG.error("{} can't be read: the server counts as not whole: {}", file, e.toString());
-            return new Note("?", "?");
+            return new Content("?", "?");
         }
     }
 
     /** The marker's content; null if there is no marker. */
-    public @Nullable Note note() {
-        return note;
+    public @Nullable Content content() {
+        return content;
     }
 
     /** True if the server still has its data, but that diverged from the group's when the server's log was reset. */
-    public boolean logReset() {
-        Note present = note;
-        return present != null && present.donor().equals(RESET);
+    public boolean isLogReset() {
+        Content current = content;
+        return current != null && current.donor().equals(LOG_RESET);
     }
 
     /**
      * Why the server's data cannot be trusted; null if it can.
      *
-     * @param running true while this agent is rebuilding the server
+     * @param rebuilding true while this agent is rebuilding the server
      */
-    public @Nullable Problem problem(boolean running) {
-        if (running) {
+    public @Nullable Problem problem(boolean rebuilding) {
+        if (rebuilding) {
             return Problem.warning(ProblemCode.REBUILD_IN_PROGRESS, "A rebuild of this server is in progress.", "");
         }
-        Note present = note;
-        if (logReset()) {
+        Content current = content;
+        if (isLogReset()) {
             return Problem.warning(
                     ProblemCode.REBUILD_REQUIRED,
                     "The server's log was reset while it was writable, so its transactions reuse the numbers of others (recorded in "
                             + file + ").",
                     "Replace its data with hactl rebuild.");
         }
-        return present == null
+        return current == null
                 ? null
                 : Problem.warning(
                         ProblemCode.REBUILD_INCOMPLETE,
-                        "The server's data is incomplete: a rebuild from " + present.donor()
+                        "The server's data is incomplete: a rebuild from " + current.donor()
                                 + " started and has not succeeded yet (recorded in " + file + ").",
                         "If the rebuild does not resume, run hactl rebuild again.");
     }
 
     /** Writes the marker for a rebuild from this donor. The marker is on disk when the call ends. */
-    public void write(Endpoint donor, String before) throws IOException {
-        write(donor.toString(), before);
+    public void write(HostPort donor, String previousCloneId) throws IOException {
+        write(donor.toString(), previousCloneId);
     }
 
-    private void write(String donor, String before) throws IOException {
+    private void write(String donor, String previousCloneId) throws IOException {
         Files.createDirectories(directory);
-        Durable.replace(file, donor + "\n" + before + "\n");
-        note = new Note(donor, before);
+        DurableFiles.replace(file, donor + "\n" + previousCloneId + "\n");
+        content = new Content(donor, previousCloneId);
     }
 
     /** Writes the marker for a server whose log was reset while it took writes. The marker is on disk when the call ends. */
-    public void writeReset() throws IOException {
-        write(RESET, "?");
+    public void writeLogReset() throws IOException {
+        write(LOG_RESET, "?");
     }
 
     /** Removes the marker: the data is complete. */
     public void remove() throws IOException {
         Files.deleteIfExists(file);
-        Durable.directory(directory);
-        note = null;
+        DurableFiles.syncDirectory(directory);
+        content = null;
     }
 }

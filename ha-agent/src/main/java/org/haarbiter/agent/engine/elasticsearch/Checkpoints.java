@@ -11,17 +11,17 @@ import java.util.stream.Collectors;
  * one thread.
  */
 final class Checkpoints {
-    private static final int SAMPLES = 64;
+    private static final int MAX_SAMPLES = 64;
 
     /**
      * The checkpoint of one partition.
      *
      * @param version the document's version: a new one means that the consumer has written since
      * @param changedNanos when this version was first seen
-     * @param askedNanos when the previous version was first seen. All that the stream held by then is in {@code end}, since the consumer
+     * @param requestedNanos when the previous version was first seen. All that the stream held by then is in {@code end}, since the consumer
      *     asked for the end after writing that version
      */
-    private record Partition(long position, long end, String version, long changedNanos, long askedNanos) {}
+    private record Partition(long position, long end, String version, long changedNanos, long requestedNanos) {}
 
     private record Sample(TreeMap<String, Long> ends, long nanos) {}
 
@@ -41,12 +41,12 @@ final class Checkpoints {
      *
      * @param ids the documents' ids, as JSON strings separated by commas
      */
-    static String request(String ids) {
+    static String requestBody(String ids) {
         return "{\"ids\":[" + ids + "]}";
     }
 
     /** Takes in the checkpoint documents, as {@code _mget} gives them. */
-    void saw(JsonNode docs, long nowNanos) {
+    void update(JsonNode docs, long nowNanos) {
         for (JsonNode doc : docs) {
             String name = doc.path("_id").asText();
             if (!doc.path("found").asBoolean()) {
@@ -71,7 +71,7 @@ final class Checkpoints {
         partitions.forEach((name, partition) -> ends.put(name, partition.end()));
         if (samples.isEmpty() || !samples.getLast().ends().equals(ends)) {
             samples.addLast(new Sample(ends, nowNanos));
-            if (samples.size() > SAMPLES) {
+            if (samples.size() > MAX_SAMPLES) {
                 samples.removeFirst();
             }
         }
@@ -92,7 +92,7 @@ final class Checkpoints {
     }
 
     /** How many messages are left to apply. */
-    long left() {
+    long pendingMessages() {
         return partitions.values().stream()
                 .mapToLong(p -> p.end() - p.position())
                 .sum();
@@ -100,7 +100,7 @@ final class Checkpoints {
 
     /** The lag: how long the oldest unapplied message has been in the stream, in ms; 0 if none is left. */
     long lagMillis(long nowNanos) {
-        if (left() == 0) {
+        if (pendingMessages() == 0) {
             return partitions.isEmpty() ? -1 : 0;
         }
         long since = nowNanos;
@@ -118,16 +118,16 @@ final class Checkpoints {
     }
 
     /** The time since the consumer is known to have asked for the end of every partition, in ms; -1 if unknown. */
-    long askedMillis(long nowNanos) {
+    long endAgeMillis(long nowNanos) {
         long oldest = Long.MAX_VALUE;
         for (Partition partition : partitions.values()) {
-            oldest = Math.min(oldest, partition.askedNanos());
+            oldest = Math.min(oldest, partition.requestedNanos());
         }
         return oldest == Long.MAX_VALUE || oldest == Long.MIN_VALUE ? -1 : (nowNanos - oldest) / 1_000_000;
     }
 
     /** The time since the consumer wrote the oldest of the partitions' checkpoints, in ms; -1 if it never wrote one. */
-    long heardMillis(long nowNanos) {
+    long lastSeenMillis(long nowNanos) {
         long oldest = Long.MAX_VALUE;
         for (Partition partition : partitions.values()) {
             oldest = Math.min(oldest, partition.changedNanos());

@@ -3,21 +3,21 @@ package org.haarbiter.agent.engine.elasticsearch;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.DeathListener;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
-import org.haarbiter.agent.engine.Following;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Patience;
-import org.haarbiter.agent.engine.Progress;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.agent.engine.Surplus;
-import org.haarbiter.agent.engine.Traits;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.process.ConnectionReset;
-import org.haarbiter.agent.process.DeathWatch;
-import org.haarbiter.http.Rest;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,70 +26,71 @@ import org.jspecify.annotations.Nullable;
  * is open to clients; every other is closed to them, and fed by the consumer of a message stream.
  */
 public final class ElasticsearchEngine implements Engine {
-    private static final Traits TRAITS = new Traits("elasticsearch", PositionKind.STREAM_OFFSETS, true);
+    private static final EngineCapabilities CAPABILITIES =
+            new EngineCapabilities("elasticsearch", PositionKind.STREAM_OFFSETS, true);
 
-    private final ConnectionReset reset;
-    private final DeathWatch watch;
-    private final Upkeep upkeep;
-    private final Looks looks;
-    private final Orders orders;
-    private volatile @Nullable DeathListener listener;
+    private final ConnectionReset connectionReset;
+    private final ExitHandler exitHandler;
+    private final ElasticsearchHousekeeper housekeeper;
+    private final ElasticsearchProbe probe;
+    private final ElasticsearchOperations operations;
+    private volatile @Nullable ExitListener listener;
 
     /**
      * Creates the engine, which connects at the first probe.
      *
-     * @throws org.haarbiter.settings.SettingsException if the certificates can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the certificates can't be used
      */
     public ElasticsearchEngine(ElasticsearchSettings settings) {
-        Rest rest = new Rest(settings.user(), settings.password(), settings.ca());
-        this.reset = new ConnectionReset(settings.address());
-        this.watch = new DeathWatch(settings.address(), settings.watchMillis(), reset);
-        this.upkeep = new Upkeep(settings, rest);
-        this.looks = new Looks(settings, rest, watch, upkeep);
-        this.orders = new Orders(settings, rest, looks, upkeep, watch);
-        watch.onDeath(this::died);
+        JsonHttpClient client = new JsonHttpClient(settings.user(), settings.password(), settings.ca());
+        this.connectionReset = new ConnectionReset(settings.address());
+        this.exitHandler = new ExitHandler(settings.address(), settings.processPollIntervalMillis(), connectionReset);
+        this.housekeeper = new ElasticsearchHousekeeper(settings, client);
+        this.probe = new ElasticsearchProbe(settings, client, exitHandler, housekeeper);
+        this.operations = new ElasticsearchOperations(settings, client, probe, housekeeper, exitHandler);
+        exitHandler.onExit(this::onProcessExit);
     }
 
     /** Reports the death under the last probe's instance name, of which the process's instance is only a part. */
-    private void died(String instance, String evidence) {
-        DeathListener told = listener;
-        Observation last = looks.watched().last();
-        if (told != null && last != null && last.instance().startsWith(instance)) {
-            told.died(last.instance(), evidence);
+    private void onProcessExit(String instance, String evidence) {
+        ExitListener currentListener = listener;
+        Observation last = probe.monitor().last();
+        if (currentListener != null && last != null && last.instance().startsWith(instance)) {
+            currentListener.onExit(last.instance(), evidence);
         }
     }
 
     @Override
-    public Traits traits() {
-        return TRAITS;
+    public EngineCapabilities capabilities() {
+        return CAPABILITIES;
     }
 
     @Override
-    public Observation observe(Duration limit) {
-        return looks.watched().observe(deadline(limit));
+    public Observation observe(Duration timeout) {
+        return probe.monitor().observe(deadline(timeout));
     }
 
     @Override
-    public void onDeath(DeathListener deathListener) {
-        listener = deathListener;
+    public void onExit(ExitListener exitListener) {
+        listener = exitListener;
     }
 
     @Override
-    public boolean showsAdoption() {
-        Cluster cluster = looks.cluster();
+    public boolean hasAdoptionMarker() {
+        ElasticsearchClusterState cluster = probe.cluster();
         // Only the agent beside the elected node fences the cluster.
         return cluster != null
-                && looks.aliases() != null
+                && probe.aliases() != null
                 && !cluster.incarnation().isEmpty();
     }
 
     @Override
     public void markAdopted() {
-        looks.markAdopted();
+        probe.markAdopted();
     }
 
-    private static long deadline(Duration limit) {
-        return System.nanoTime() + limit.toNanos();
+    private static long deadline(Duration timeout) {
+        return System.nanoTime() + timeout.toNanos();
     }
 
     @Override
@@ -98,50 +99,51 @@ public final class ElasticsearchEngine implements Engine {
     }
 
     @Override
-    public void fence(Duration limit, Patience patience) throws EngineException {
-        orders.fence(deadline(limit), patience);
+    public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+        operations.fence(deadline(timeout), gracePeriod);
     }
 
     @Override
-    public @Nullable Observation drain(Duration limit) throws EngineException {
-        return orders.drain(deadline(limit));
+    public @Nullable Observation drain(Duration timeout) throws EngineException {
+        return operations.drain(deadline(timeout));
     }
 
     @Override
-    public @Nullable Observation seal(Duration limit) throws EngineException {
-        orders.seal(deadline(limit));
+    public @Nullable Observation seal(Duration timeout) throws EngineException {
+        operations.seal(deadline(timeout));
         return null;
     }
 
     @Override
-    public void promote(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException {
-        orders.promote(promotion, permitted, deadline(limit));
+    public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
+        operations.promote(request, leaseValid, deadline(timeout));
     }
 
     @Override
-    public void settle(Duration limit) throws EngineException {
-        orders.settle(deadline(limit));
+    public void finishPromotion(Duration timeout) throws EngineException {
+        operations.finishPromotion(deadline(timeout));
     }
 
     @Override
-    public void follow(Following following, Duration limit) throws EngineException {
-        orders.follow(following, deadline(limit));
+    public void follow(FollowRequest request, Duration timeout) throws EngineException {
+        operations.follow(request, deadline(timeout));
     }
 
     @Override
-    public void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException {
-        throw new EngineException("making writes wait for " + acknowledgers
+    public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
+        throw new EngineException("making writes wait for " + requiredAcks
                 + " acknowledgements: a cluster of Elasticsearch waits for no other cluster");
     }
 
     /** Saves nothing. Data beyond the stream stays in the cluster, since each message replaces only the data that it is about. */
     @Override
-    public @Nullable Surplus keepSurplus(String primaryPosition, Path directory, Duration limit) {
+    public @Nullable ErrantTransactions exportErrantTransactions(
+            String primaryPosition, Path directory, Duration timeout) {
         return null;
     }
 
     @Override
-    public void rebuild(Endpoint donor, Progress progress, Duration limit) throws EngineException {
+    public void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
         throw new EngineException("rebuilding from " + donor
                 + ": the arbiter doesn't copy clusters of Elasticsearch: restore a snapshot by hand, and let the stream's"
                 + " consumer go on from there");
@@ -149,9 +151,9 @@ public final class ElasticsearchEngine implements Engine {
 
     @Override
     public void close() {
-        upkeep.close();
-        watch.close();
-        looks.close();
-        reset.close();
+        housekeeper.close();
+        exitHandler.close();
+        probe.close();
+        connectionReset.close();
     }
 }

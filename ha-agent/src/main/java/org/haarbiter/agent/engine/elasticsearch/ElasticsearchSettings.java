@@ -4,13 +4,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Engine;
-import org.haarbiter.agent.engine.setup.EngineSettings;
-import org.haarbiter.agent.engine.setup.ServerLimits;
-import org.haarbiter.agent.engine.setup.Surroundings;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.Section;
-import org.haarbiter.settings.Timing;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.agent.engine.EngineContext;
+import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.agent.engine.ServerTimeouts;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,32 +23,32 @@ import org.jspecify.annotations.Nullable;
  * @param aliases the names through which clients write: closed on every cluster but the primary. The stream's consumer writes to the
  *     indices behind them. At least one
  * @param checkpointIndex the index in which the stream's consumer records its position, a document for each partition
- * @param hungMillis the node counts as hung when it has answered nothing for so long, at least 100 ms
- * @param electionMillis a cluster without an elected node for so long counts as hung, at least 100 ms
- * @param watchMillis how often the process is checked, 1 to 1000 ms
- * @param proving true if the agent authenticates itself to the masters, so that its cluster should be as careful
+ * @param probeTimeoutMillis the node counts as hung when it has answered nothing for so long, at least 100 ms
+ * @param electionTimeoutMillis a cluster without an elected node for so long counts as hung, at least 100 ms
+ * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
+ * @param secure true if the agent authenticates itself to the masters, so that its cluster should be as careful
  */
 public record ElasticsearchSettings(
-        Endpoint address,
+        HostPort address,
         @Nullable String user,
         @Nullable String password,
         @Nullable Path ca,
         List<String> aliases,
         String checkpointIndex,
-        int hungMillis,
-        int electionMillis,
-        int watchMillis,
-        boolean proving)
+        int probeTimeoutMillis,
+        int electionTimeoutMillis,
+        int processPollIntervalMillis,
+        boolean secure)
         implements EngineSettings {
 
     /** Elasticsearch's rule for names, without what would have to be escaped in a URL or in JSON. */
-    private static final Pattern INDEX = Pattern.compile("[a-z0-9][a-z0-9._-]{0,254}");
+    private static final Pattern INDEX_NAME = Pattern.compile("[a-z0-9][a-z0-9._-]{0,254}");
 
     /**
      * The least default time after which a Java server counts as hung. Garbage collection stalls it for longer than other servers are
      * given.
      */
-    private static final int LEAST_HUNG_JVM_MILLIS = 1_500;
+    private static final int MIN_JVM_PROBE_TIMEOUT_MILLIS = 1_500;
 
     /**
      * The least default time for fencing a cluster. A fence is two changes of the cluster's state, each of 150 to 400 ms under load. A
@@ -62,28 +62,32 @@ public record ElasticsearchSettings(
         if (aliases.isEmpty()) {
             throw new IllegalArgumentException("aliases: none (must be at least one)");
         }
-        ServerLimits.atLeast("hung-millis", hungMillis, 100);
-        ServerLimits.atLeast("election-millis", electionMillis, 100);
-        ServerLimits.atLeast("watch-millis", watchMillis, 1);
+        ServerTimeouts.requireAtLeast("hung-millis", probeTimeoutMillis, 100);
+        ServerTimeouts.requireAtLeast("election-millis", electionTimeoutMillis, 100);
+        ServerTimeouts.requireAtLeast("watch-millis", processPollIntervalMillis, 1);
     }
 
     /** Reads the section {@code server}, and notes each mistake there. */
-    public static ElasticsearchSettings read(Section section, Surroundings around) {
-        Timing timing = around.timing();
-        Credentials agent = section.has("credentials-file")
+    public static ElasticsearchSettings read(SettingsSection section, EngineContext context) {
+        Timing timing = context.timing();
+        Credentials credentials = section.has("credentials-file")
                 ? Credentials.read(section, "credentials-file", section.path("credentials-file"))
                 : null;
         return new ElasticsearchSettings(
-                around.address(),
-                agent == null ? null : agent.user(),
-                agent == null ? null : agent.password(),
+                context.address(),
+                credentials == null ? null : credentials.user(),
+                credentials == null ? null : credentials.password(),
                 section.has("ca-file") ? section.path("ca-file") : null,
-                section.strings("aliases", 1, 100, INDEX, "names of aliases, in lower case"),
-                section.string("checkpoint-index", "ha-checkpoint", INDEX, "a name of an index, in lower case"),
-                section.intAt("hung-millis", Math.max(LEAST_HUNG_JVM_MILLIS, timing.hungMillis()), 100, 600_000),
-                section.intAt("election-millis", 4 * Math.max(500, timing.silenceMillis()), 100, 600_000),
-                timing.watchMillis(),
-                around.proving());
+                section.strings("aliases", 1, 100, INDEX_NAME, "names of aliases, in lower case"),
+                section.string("checkpoint-index", "ha-checkpoint", INDEX_NAME, "a name of an index, in lower case"),
+                section.intAt(
+                        "hung-millis",
+                        Math.max(MIN_JVM_PROBE_TIMEOUT_MILLIS, timing.probeTimeoutMillis()),
+                        100,
+                        600_000),
+                section.intAt("election-millis", 4 * Math.max(500, timing.heartbeatTimeoutMillis()), 100, 600_000),
+                timing.processPollIntervalMillis(),
+                context.secure());
     }
 
     @Override
@@ -92,7 +96,7 @@ public record ElasticsearchSettings(
     }
 
     @Override
-    public int leastFenceBudgetMillis() {
+    public int minFenceBudgetMillis() {
         return CLUSTER_FENCE_MILLIS;
     }
 

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.http.Rest;
-import org.haarbiter.http.RestProblem;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.http.HttpClientException;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,10 +18,10 @@ import org.jspecify.annotations.Nullable;
  * costs one small request to each. Confined to one thread.
  */
 final class IndexComparison {
-    private static final long REQUEST_NANOS = 5_000_000_000L;
+    private static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
 
     /** Bounds memory: no further mappings are read while so many fields are missing. */
-    private static final int MOST_MISSING_FIELDS = 5_000;
+    private static final int MAX_MISSING_FIELDS = 5_000;
 
     private static final List<String> ALIAS_PROPERTIES = List.of("filter", "index_routing", "search_routing");
 
@@ -42,46 +42,47 @@ final class IndexComparison {
      * The fields of the primary's index {@code there} that were not found here yet, as definitions by path. {@code conflicts} are those
      * among them that the local index maps differently.
      */
-    private record Missing(Index there, TreeMap<String, String> fields, TreeSet<String> conflicts) {}
+    private record Missing(Index primaryIndex, TreeMap<String, String> fields, TreeSet<String> conflicts) {}
 
     private final ElasticsearchSettings settings;
-    private final Rest rest;
-    private final Endpoint primary;
+    private final JsonHttpClient client;
+    private final HostPort primary;
     private final TreeMap<String, Missing> missing = new TreeMap<>();
     private final TreeSet<String> recreated = new TreeSet<>();
     private final TreeSet<String> tooLarge = new TreeSet<>();
 
     /** The last known UUID on each cluster of every index that the primary has. */
-    private final TreeMap<String, String> uuidsHere = new TreeMap<>();
+    private final TreeMap<String, String> localUuids = new TreeMap<>();
 
-    private final TreeMap<String, String> uuidsThere = new TreeMap<>();
-    private Indices here = new Indices("", new TreeMap<>());
-    private Indices there = new Indices("", new TreeMap<>());
+    private final TreeMap<String, String> primaryUuids = new TreeMap<>();
+    private Indices localIndices = new Indices("", new TreeMap<>());
+    private Indices primaryIndices = new Indices("", new TreeMap<>());
 
     /** True if either cluster has changed since the missing fields were last looked for. */
     private boolean changed;
 
-    IndexComparison(ElasticsearchSettings settings, Rest rest, Endpoint primary) {
+    IndexComparison(ElasticsearchSettings settings, JsonHttpClient client, HostPort primary) {
         this.settings = settings;
-        this.rest = rest;
+        this.client = client;
         this.primary = primary;
     }
 
     /** Reads what has changed on the primary. After a failure, what was known before still counts. */
-    void readPrimary() throws RestProblem {
-        Indices now = read(primary, there);
-        if (now.byName().isEmpty()) {
-            throw RestProblem.refused(404, "the primary has no index behind " + settings.aliases());
+    void readPrimary() throws HttpClientException {
+        Indices current = read(primary, primaryIndices);
+        if (current.byName().isEmpty()) {
+            throw HttpClientException.rejected(404, "the primary has no index behind " + settings.aliases());
         }
-        there = now;
+        primaryIndices = current;
         for (Set<String> names :
-                List.of(missing.keySet(), uuidsHere.keySet(), uuidsThere.keySet(), recreated, tooLarge)) {
-            names.retainAll(now.byName().keySet());
+                List.of(missing.keySet(), localUuids.keySet(), primaryUuids.keySet(), recreated, tooLarge)) {
+            names.retainAll(current.byName().keySet());
         }
-        noteUuids(now, uuidsThere);
-        for (Map.Entry<String, Index> index : now.byName().descendingMap().entrySet()) {
+        recordUuids(current, primaryUuids);
+        for (Map.Entry<String, Index> index : current.byName().descendingMap().entrySet()) {
             Missing known = missing.get(index.getKey());
-            if ((known == null || !known.there().equals(index.getValue())) && missingFields() < MOST_MISSING_FIELDS) {
+            if ((known == null || !known.primaryIndex().equals(index.getValue()))
+                    && missingFieldCount() < MAX_MISSING_FIELDS) {
                 tooLarge.remove(index.getKey());
                 TreeMap<String, String> fields = fields(primary, index.getKey());
                 missing.put(
@@ -95,14 +96,14 @@ final class IndexComparison {
     }
 
     /** Reads what has changed on this cluster. */
-    void readLocal() throws RestProblem {
-        here = read(settings.address(), here);
-        noteUuids(here, uuidsHere);
+    void readLocal() throws HttpClientException {
+        localIndices = read(settings.address(), localIndices);
+        recordUuids(localIndices, localUuids);
         if (!changed) {
             return;
         }
-        List<String> names = new ArrayList<>(here.byName().keySet());
-        names.sort(Orders.OLDEST_FIRST);
+        List<String> names = new ArrayList<>(localIndices.byName().keySet());
+        names.sort(ElasticsearchOperations.OLDEST_FIRST);
         for (int i = 0; i < names.size(); i++) {
             for (int mappedIn : new int[] {i, i - 1, i + 1}) {
                 if (mappedIn >= 0 && mappedIn < names.size()) {
@@ -115,23 +116,23 @@ final class IndexComparison {
 
     /** The first difference, as a clause that names the index; empty if there is none. */
     String difference() {
-        for (Map.Entry<String, Index> index : there.byName().entrySet()) {
+        for (Map.Entry<String, Index> index : primaryIndices.byName().entrySet()) {
             String name = index.getKey();
-            Index local = here.byName().get(name);
+            Index local = localIndices.byName().get(name);
             if (local == null) {
                 return "index " + name + " is missing behind " + settings.aliases();
             }
             for (String alias : settings.aliases()) {
-                JsonNode wanted = index.getValue().aliases().path(alias);
+                JsonNode expected = index.getValue().aliases().path(alias);
                 JsonNode actual = local.aliases().path(alias);
-                if (wanted.isMissingNode()) {
+                if (expected.isMissingNode()) {
                     continue;
                 }
                 if (actual.isMissingNode()) {
                     return "index " + name + " is missing behind [" + alias + "]";
                 }
                 for (String property : ALIAS_PROPERTIES) {
-                    if (!wanted.path(property).equals(actual.path(property))) {
+                    if (!expected.path(property).equals(actual.path(property))) {
                         return "alias " + alias + " of index " + name + " has a different " + property;
                     }
                 }
@@ -147,13 +148,13 @@ final class IndexComparison {
                 : "index " + recreated.first() + " was deleted and created again, and its documents do not match yet";
     }
 
-    /** The indices that were deleted and created again on either cluster. Each is a difference until {@link #verified}. */
+    /** The indices that were deleted and created again on either cluster. Each is a difference until {@link #markVerified}. */
     List<String> recreated() {
         return List.copyOf(recreated);
     }
 
     /** Records that the documents of a recreated index match the primary's. */
-    void verified(String index) {
+    void markVerified(String index) {
         recreated.remove(index);
     }
 
@@ -162,15 +163,15 @@ final class IndexComparison {
         return List.copyOf(tooLarge);
     }
 
-    private int missingFields() {
+    private int missingFieldCount() {
         return missing.values().stream()
                 .mapToInt(index -> index.fields().size())
                 .sum();
     }
 
-    private void noteUuids(Indices now, TreeMap<String, String> uuids) {
-        now.byName().forEach((name, index) -> {
-            if (!index.uuid().isEmpty() && there.byName().containsKey(name)) {
+    private void recordUuids(Indices current, TreeMap<String, String> uuids) {
+        current.byName().forEach((name, index) -> {
+            if (!index.uuid().isEmpty() && primaryIndices.byName().containsKey(name)) {
                 String before = uuids.put(name, index.uuid());
                 if (before != null && !before.equals(index.uuid())) {
                     recreated.add(name);
@@ -184,15 +185,15 @@ final class IndexComparison {
      * Removes from the missing fields of {@code index} those that the local index {@code mappedIn} has. Two clusters never roll over
      * at the same moment, so a dynamic field may land in the neighbouring index here, and would otherwise be missing forever.
      */
-    private void removeMapped(String index, String mappedIn) throws RestProblem {
+    private void removeMapped(String index, String mappedIn) throws HttpClientException {
         Missing known = missing.get(index);
         if (known == null || known.fields().isEmpty()) {
             return;
         }
-        boolean same = index.equals(mappedIn);
+        boolean sameIndex = index.equals(mappedIn);
         TreeMap<String, String> local = fields(settings.address(), mappedIn);
         if (local == null) {
-            if (same) {
+            if (sameIndex) {
                 known.fields().clear();
             }
             return;
@@ -200,10 +201,10 @@ final class IndexComparison {
         known.fields()
                 .entrySet()
                 .removeIf(field -> field.getValue().equals(local.get(field.getKey()))
-                        && (same
+                        && (sameIndex
                                 || (isDynamic(field, local)
                                         && !known.conflicts().contains(field.getKey()))));
-        if (same) {
+        if (sameIndex) {
             known.fields().keySet().stream().filter(local::containsKey).forEach(known.conflicts()::add);
         }
     }
@@ -214,20 +215,20 @@ final class IndexComparison {
                 || (path.endsWith(".keyword") && "text".equals(mapping.get(path.substring(0, path.lastIndexOf('.')))));
     }
 
-    private Indices read(Endpoint node, Indices before) throws RestProblem {
+    private Indices read(HostPort node, Indices before) throws HttpClientException {
         String stateUuid = get(node, "/_cluster/state/version?local=true")
                 .path("state_uuid")
                 .asText("");
         if (!stateUuid.isEmpty() && stateUuid.equals(before.stateUuid())) {
             return before;
         }
-        JsonNode aliases = get(node, Upkeep.aliasPath(settings));
+        JsonNode aliases = get(node, ElasticsearchHousekeeper.aliasPath(settings));
         JsonNode metadata = metadata(
                 node,
                 String.join(",", settings.aliases()),
                 "metadata.indices.*.mapping_version,metadata.indices.*.settings.index.uuid");
         TreeMap<String, Index> indices = new TreeMap<>();
-        for (String name : Cluster.behind(settings.aliases(), aliases)) {
+        for (String name : ElasticsearchClusterState.indicesOf(settings.aliases(), aliases)) {
             JsonNode index = metadata.path(name);
             indices.put(
                     name,
@@ -242,15 +243,15 @@ final class IndexComparison {
     }
 
     /** The definitions of an index's fields, by path; empty if the index doesn't exist, and null if its mapping is too large. */
-    private @Nullable TreeMap<String, String> fields(Endpoint node, String index) throws RestProblem {
+    private @Nullable TreeMap<String, String> fields(HostPort node, String index) throws HttpClientException {
         TreeMap<String, String> fields = new TreeMap<>();
         try {
             JsonNode mapping = metadata(node, index, "metadata.indices.*.mappings")
                     .path(index)
                     .at("/mappings/_doc");
             collect("", mapping, fields);
-        } catch (RestProblem e) {
-            if (e.kind() != RestProblem.Kind.TOO_LONG) {
+        } catch (HttpClientException e) {
+            if (e.kind() != HttpClientException.Kind.TOO_LONG) {
                 throw e;
             }
             tooLarge.add(index);
@@ -280,7 +281,7 @@ final class IndexComparison {
     }
 
     /** Reads from the cluster state, which unlike {@code _mapping} needs no privilege beyond {@code monitor}. */
-    private JsonNode metadata(Endpoint node, String indices, String filter) throws RestProblem {
+    private JsonNode metadata(HostPort node, String indices, String filter) throws HttpClientException {
         return get(
                         node,
                         "/_cluster/state/metadata/" + indices + "?local=true&ignore_unavailable=true&filter_path="
@@ -288,7 +289,7 @@ final class IndexComparison {
                 .at("/metadata/indices");
     }
 
-    private JsonNode get(Endpoint node, String path) throws RestProblem {
-        return rest.ask(node, "GET", path, "", System.nanoTime() + REQUEST_NANOS);
+    private JsonNode get(HostPort node, String path) throws HttpClientException {
+        return client.request(node, "GET", path, "", System.nanoTime() + REQUEST_TIMEOUT_NANOS);
     }
 }

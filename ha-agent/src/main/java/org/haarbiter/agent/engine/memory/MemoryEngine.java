@@ -8,58 +8,58 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.DeathListener;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
-import org.haarbiter.agent.engine.Following;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Patience;
-import org.haarbiter.agent.engine.Progress;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.agent.engine.Surplus;
-import org.haarbiter.agent.engine.Traits;
-import org.haarbiter.agent.engine.probe.Question;
-import org.haarbiter.agent.engine.probe.Unanswered;
-import org.haarbiter.agent.engine.probe.Watched;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.probe.ProbeException;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.process.WatchedProcess;
-import org.haarbiter.words.Acknowledgements;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.GtidSet;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.ReplicationStatus;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.ServerStatus;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** The engine SPI over a {@link MemoryServer}. */
 public final class MemoryEngine implements Engine {
     private final MemoryFleet fleet;
     private final MemoryServer server;
-    private final Watched<MemoryRun> watched;
+    private final ServerMonitor<MemoryProcess> monitor;
 
     /** The engine of one server. */
     public MemoryEngine(MemoryFleet fleet, MemoryServer server) {
         this.fleet = fleet;
         this.server = server;
         // Nothing in memory is slow: a server that doesn't answer at once hangs.
-        this.watched = new Watched<>(server.address(), new Asking(), 0, 0);
+        this.monitor = new ServerMonitor<>(server.address(), new MemoryProbe(), 0, 0);
     }
 
     @Override
-    public Traits traits() {
-        return new Traits("memory", PositionKind.MYSQL_GTID, true);
+    public EngineCapabilities capabilities() {
+        return new EngineCapabilities("memory", PositionKind.MYSQL_GTID, true);
     }
 
     @Override
-    public Observation observe(Duration limit) {
-        return watched.observe(System.nanoTime() + limit.toNanos());
+    public Observation observe(Duration timeout) {
+        return monitor.observe(System.nanoTime() + timeout.toNanos());
     }
 
     /** Reads the server's fields where a real engine sends a statement. */
-    private final class Asking implements Question<MemoryRun> {
+    private final class MemoryProbe implements ServerProbe<MemoryProcess> {
         @Override
-        public WatchedProcess process(MemoryRun run) {
-            return run;
+        public WatchedProcess process(MemoryProcess process) {
+            return process;
         }
 
         @Override
@@ -68,48 +68,47 @@ public final class MemoryEngine implements Engine {
         }
 
         @Override
-        public Observation read(long deadlineNanos) throws Unanswered {
+        public Observation read(long deadlineNanos) throws ProbeException {
             fleet.lock.lock();
             try {
-                if (!server.run().equals(watched.server())) {
-                    watched.attach(server.run());
+                if (!server.process().equals(monitor.server())) {
+                    monitor.attach(server.process());
                 }
                 if (server.state() == ServerState.DEAD) {
-                    throw Unanswered.absent("nobody listens in memory");
+                    throw ProbeException.notListening("nobody listens in memory");
                 }
                 if (server.state() == ServerState.HUNG) {
-                    throw Unanswered.silent("it is frozen in memory");
+                    throw ProbeException.timeout("it is frozen in memory");
                 }
-                return seen();
+                return snapshot();
             } finally {
                 fleet.lock.unlock();
             }
         }
 
         @Override
-        public void drop() {
+        public void disconnect() {
             // There is no connection.
         }
 
         @Override
-        public void recheck() {
+        public void recheckProcess() {
             // The server tells of its death by itself.
         }
 
         @Override
-        public long sourceHeardMillis(Observation last) {
+        public long sourceLastSeenMillis(Observation last) {
             return -1;
         }
     }
 
-    private Observation seen() {
+    private Observation snapshot() {
         fleet.lock.lock();
         try {
-            MemoryServer source = fleet.at(server.source());
+            MemoryServer source = fleet.serverAt(server.source());
             boolean connected = source != null && server.receivesFrom(source);
-            int acknowledgers = (int) fleet.receiversOf(server).stream()
-                    .filter(r -> r.acknowledges)
-                    .count();
+            int syncReplicas = (int)
+                    fleet.replicasOf(server).stream().filter(r -> r.sendsAcks).count();
             return new Observation(
                     new ServerStatus(
                             ServerState.RUNNING, "", server.instance(), server.serverId(), "1", server.writable),
@@ -121,8 +120,8 @@ public final class MemoryEngine implements Engine {
                             server.executed().toString(),
                             0,
                             connected ? 0 : -1),
-                    new Acknowledgements(acknowledgers, server.acknowledgersRequired, -1),
-                    server.acknowledges,
+                    new AckStatus(syncReplicas, server.requiredAcks, -1),
+                    server.sendsAcks,
                     List.of());
         } finally {
             fleet.lock.unlock();
@@ -130,8 +129,8 @@ public final class MemoryEngine implements Engine {
     }
 
     @Override
-    public void onDeath(DeathListener listener) {
-        server.onDeath(listener);
+    public void onExit(ExitListener listener) {
+        server.onExit(listener);
     }
 
     @Override
@@ -140,42 +139,42 @@ public final class MemoryEngine implements Engine {
     }
 
     @Override
-    public void fence(Duration limit, Patience patience) {
+    public void fence(Duration timeout, GracePeriod gracePeriod) {
         if (serverState() == ServerState.HUNG) {
             server.kill();
             return;
         }
-        change(() -> server.writable = false);
+        mutate(() -> server.writable = false);
     }
 
     @Override
-    public Observation drain(Duration limit) throws EngineException {
+    public Observation drain(Duration timeout) throws EngineException {
         requireRunning();
-        change(() -> server.writable = false);
-        return seen();
+        mutate(() -> server.writable = false);
+        return snapshot();
     }
 
     @Override
-    public Observation seal(Duration limit) throws EngineException {
+    public Observation seal(Duration timeout) throws EngineException {
         requireRunning();
-        change(() -> server.receiving = false);
-        return seen();
+        mutate(() -> server.receiving = false);
+        return snapshot();
     }
 
     @Override
-    public void promote(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException {
+    public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         requireRunning();
-        GtidSet upTo = (GtidSet) PositionKind.MYSQL_GTID.parse(promotion.upTo());
+        MysqlGtidSet target = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(request.targetPosition());
         fleet.lock.lock();
         try {
-            if (!fleet.await(() -> server.executed().covers(upTo), limit.toMillis())) {
-                throw new EngineException("promotion: " + upTo.minus(server.executed()) + " wasn't applied in time");
+            if (!fleet.await(() -> server.executed().covers(target), timeout.toMillis())) {
+                throw new EngineException("promotion: " + target.minus(server.executed()) + " wasn't applied in time");
             }
-            if (!permitted.getAsBoolean()) {
+            if (!leaseValid.getAsBoolean()) {
                 throw new EngineException("promotion: the permission to write ran out before writes could open");
             }
             server.receiving = false;
-            server.acknowledgersRequired = promotion.acknowledgers();
+            server.requiredAcks = request.requiredAcks();
             server.writable = true;
             fleet.replicate();
         } catch (InterruptedException e) {
@@ -187,58 +186,58 @@ public final class MemoryEngine implements Engine {
     }
 
     @Override
-    public void settle(Duration limit) {
-        change(() -> server.follow(null));
+    public void finishPromotion(Duration timeout) {
+        mutate(() -> server.follow(null));
     }
 
     @Override
-    public void follow(Following following, Duration limit) throws EngineException {
+    public void follow(FollowRequest request, Duration timeout) throws EngineException {
         requireRunning();
-        change(() -> {
+        mutate(() -> {
             server.writable = false;
-            server.acknowledgersRequired = 0;
-            server.acknowledges = following.acknowledges();
-            server.follow(following.source());
+            server.requiredAcks = 0;
+            server.sendsAcks = request.sendsAcks();
+            server.follow(request.source());
         });
     }
 
     @Override
-    public void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException {
+    public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
         requireRunning();
         fleet.lock.lock();
         try {
-            if (server.acknowledgersRequired != before) {
-                throw new EngineException("commits wait for " + server.acknowledgersRequired + " (must be " + before
+            if (server.requiredAcks != expectedAcks) {
+                throw new EngineException("commits wait for " + server.requiredAcks + " (must be " + expectedAcks
                         + " still): somebody else has changed it");
             }
-            change(() -> server.acknowledgersRequired = acknowledgers);
+            mutate(() -> server.requiredAcks = requiredAcks);
         } finally {
             fleet.lock.unlock();
         }
     }
 
     @Override
-    public @Nullable Surplus keepSurplus(String primaryPosition, Path directory, Duration limit)
-            throws EngineException {
+    public @Nullable ErrantTransactions exportErrantTransactions(
+            String primaryPosition, Path directory, Duration timeout) throws EngineException {
         requireRunning();
-        GtidSet primary = (GtidSet) PositionKind.MYSQL_GTID.parse(primaryPosition);
-        List<MemoryServer.Transaction> surplus = new ArrayList<>();
-        GtidSet positions;
+        MysqlGtidSet primary = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(primaryPosition);
+        List<MemoryServer.Transaction> errantTransactions = new ArrayList<>();
+        MysqlGtidSet positions;
         fleet.lock.lock();
         try {
             if (server.writable || (server.receiving && server.source() != null)) {
                 throw new EngineException(server.address() + " takes writes or receives (must be fenced and sealed)");
             }
             positions = server.executed().minus(primary);
-            for (MemoryServer.Transaction one : server.history()) {
-                if (positions.covers(PositionKind.MYSQL_GTID.parse(one.gtid()))) {
-                    surplus.add(one);
+            for (MemoryServer.Transaction transaction : server.history()) {
+                if (positions.covers(PositionKind.MYSQL_GTID.parse(transaction.gtid()))) {
+                    errantTransactions.add(transaction);
                 }
             }
         } finally {
             fleet.lock.unlock();
         }
-        if (surplus.isEmpty()) {
+        if (errantTransactions.isEmpty()) {
             return null;
         }
         Path file = directory.resolve(
@@ -248,30 +247,30 @@ public final class MemoryEngine implements Engine {
             Path part = file.resolveSibling(file.getFileName() + ".part");
             Files.write(
                     part,
-                    surplus.stream()
-                            .map(one -> one.gtid() + " " + one.payload())
+                    errantTransactions.stream()
+                            .map(transaction -> transaction.gtid() + " " + transaction.payload())
                             .toList());
             Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
-            return new Surplus(file, positions.toString(), surplus.size(), Files.size(file));
+            return new ErrantTransactions(file, positions.toString(), errantTransactions.size(), Files.size(file));
         } catch (IOException e) {
             throw new EngineException("saving the surplus transactions in " + directory + ": " + e, e);
         }
     }
 
     @Override
-    public void rebuild(Endpoint donor, Progress progress, Duration limit) throws EngineException {
+    public void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
         requireRunning();
         fleet.lock.lock();
         try {
-            MemoryServer from = fleet.at(donor);
-            if (from == null || from == server || from.state() != ServerState.RUNNING) {
+            MemoryServer donorServer = fleet.serverAt(donor);
+            if (donorServer == null || donorServer == server || donorServer.state() != ServerState.RUNNING) {
                 throw new EngineException("rebuilding from " + donor + ": it doesn't answer; the data is as before");
             }
             if (server.writable) {
                 throw new EngineException(server.address() + " takes writes (must be fenced)");
             }
-            server.become(from);
-            progress.at("copied", 1, 1);
+            server.cloneFrom(donorServer);
+            progress.onProgress("copied", 1, 1);
         } finally {
             fleet.lock.unlock();
         }
@@ -298,10 +297,10 @@ public final class MemoryEngine implements Engine {
         }
     }
 
-    private void change(Runnable change) {
+    private void mutate(Runnable mutation) {
         fleet.lock.lock();
         try {
-            change.run();
+            mutation.run();
             fleet.replicate();
         } finally {
             fleet.lock.unlock();

@@ -6,7 +6,7 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,10 +17,10 @@ import org.jspecify.annotations.Nullable;
 public final class MemoryFleet {
     final ReentrantLock lock = new ReentrantLock();
     final Condition changed = lock.newCondition();
-    private final TreeMap<Endpoint, MemoryServer> servers = new TreeMap<>();
+    private final TreeMap<HostPort, MemoryServer> servers = new TreeMap<>();
 
     /** Adds a server that runs and is fenced. */
-    public MemoryServer add(Endpoint address) {
+    public MemoryServer add(HostPort address) {
         lock.lock();
         try {
             MemoryServer server = new MemoryServer(this, address, servers.size() + 1);
@@ -32,30 +32,30 @@ public final class MemoryFleet {
     }
 
     @Nullable
-    MemoryServer at(@Nullable Endpoint address) {
+    MemoryServer serverAt(@Nullable HostPort address) {
         return address == null ? null : servers.get(address);
     }
 
     /** The replicas that receive from this source now. Call under the lock. */
-    List<MemoryServer> receiversOf(MemoryServer source) {
-        List<MemoryServer> receivers = new ArrayList<>();
+    List<MemoryServer> replicasOf(MemoryServer source) {
+        List<MemoryServer> replicas = new ArrayList<>();
         for (MemoryServer server : servers.values()) {
             if (server.receivesFrom(source)) {
-                receivers.add(server);
+                replicas.add(server);
             }
         }
-        return receivers;
+        return replicas;
     }
 
     /** Lets every receiver catch up with its source, as far as it can be reached. Under the lock. */
     void replicate() {
-        boolean moved = true;
-        while (moved) {
-            moved = false;
+        boolean progressed = true;
+        while (progressed) {
+            progressed = false;
             for (MemoryServer server : servers.values()) {
-                MemoryServer source = at(server.source());
+                MemoryServer source = serverAt(server.source());
                 if (source != null && server.receivesFrom(source)) {
-                    moved |= server.receive(source);
+                    progressed |= server.receive(source);
                 }
             }
         }
@@ -64,12 +64,12 @@ public final class MemoryFleet {
 
     /** Waits until the condition holds. Under the lock. */
     boolean await(java.util.function.BooleanSupplier condition, long millis) throws InterruptedException {
-        long left = TimeUnit.MILLISECONDS.toNanos(millis);
+        long remainingNanos = TimeUnit.MILLISECONDS.toNanos(millis);
         while (!condition.getAsBoolean()) {
-            if (left <= 0) {
+            if (remainingNanos <= 0) {
                 return false;
             }
-            left = changed.awaitNanos(left);
+            remainingNanos = changed.awaitNanos(remainingNanos);
         }
         return true;
     }

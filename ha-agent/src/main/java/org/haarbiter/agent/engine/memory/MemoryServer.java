@@ -2,11 +2,11 @@ package org.haarbiter.agent.engine.memory;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.agent.engine.DeathListener;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.GtidSet;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** One server of a {@link MemoryFleet}. The methods for tests are public; an agent acts through {@link MemoryEngine}. */
@@ -16,29 +16,29 @@ public final class MemoryServer {
     public record Transaction(String gtid, String payload) {}
 
     private final MemoryFleet fleet;
-    private final Endpoint address;
+    private final HostPort address;
     private final String uuid;
     private final List<Transaction> history = new ArrayList<>();
-    private final List<DeathListener> deathListeners = new ArrayList<>();
-    private GtidSet executed = (GtidSet) PositionKind.MYSQL_GTID.parse("");
-    private long written;
-    private int starts = 1;
+    private final List<ExitListener> exitListeners = new ArrayList<>();
+    private MysqlGtidSet executed = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse("");
+    private long lastSequence;
+    private int startCount = 1;
     private ServerState state = ServerState.RUNNING;
-    private boolean cut;
+    private boolean partitioned;
     boolean writable;
     boolean receiving;
-    boolean acknowledges;
-    int acknowledgersRequired;
-    private @Nullable Endpoint source;
+    boolean sendsAcks;
+    int requiredAcks;
+    private @Nullable HostPort source;
 
-    MemoryServer(MemoryFleet fleet, Endpoint address, int number) {
+    MemoryServer(MemoryFleet fleet, HostPort address, int number) {
         this.fleet = fleet;
         this.address = address;
         this.uuid = "00000000-0000-0000-0000-%012d".formatted(number);
     }
 
     /** The server's address. */
-    public Endpoint address() {
+    public HostPort address() {
         return address;
     }
 
@@ -48,7 +48,7 @@ public final class MemoryServer {
     }
 
     /** Sets the source without starting replication, as an operator does when preparing a replica. */
-    public void configureSource(Endpoint newSource) {
+    public void configureSource(HostPort newSource) {
         locked(() -> source = newSource);
     }
 
@@ -57,19 +57,21 @@ public final class MemoryServer {
      *
      * @return false if the write was refused, or no acknowledgement came in time: its outcome is unknown then
      */
-    public boolean write(String payload, long limitMillis) throws InterruptedException {
+    public boolean write(String payload, long timeoutMillis) throws InterruptedException {
         fleet.lock.lock();
         try {
             if (state != ServerState.RUNNING || !writable) {
                 return false;
             }
-            int start = starts;
-            written++;
-            Transaction transaction = new Transaction(uuid + ":" + written, payload);
+            int start = startCount;
+            lastSequence++;
+            Transaction transaction = new Transaction(uuid + ":" + lastSequence, payload);
             commit(transaction);
-            int required = acknowledgersRequired;
+            int required = requiredAcks;
             fleet.replicate();
-            return fleet.await(() -> starts == start && !cut && holders(transaction) >= required, limitMillis)
+            return fleet.await(
+                            () -> startCount == start && !partitioned && ackCount(transaction) >= required,
+                            timeoutMillis)
                     && state == ServerState.RUNNING
                     && writable;
         } finally {
@@ -77,9 +79,9 @@ public final class MemoryServer {
         }
     }
 
-    private long holders(Transaction transaction) {
-        return fleet.receiversOf(this).stream()
-                .filter(r -> r.acknowledges && r.history.contains(transaction))
+    private long ackCount(Transaction transaction) {
+        return fleet.replicasOf(this).stream()
+                .filter(r -> r.sendsAcks && r.history.contains(transaction))
                 .count();
     }
 
@@ -95,26 +97,26 @@ public final class MemoryServer {
 
     /** Ends the server's process. */
     public void kill() {
-        List<DeathListener> listeners = new ArrayList<>();
+        List<ExitListener> listeners = new ArrayList<>();
         String instance = instance();
         locked(() -> {
             state = ServerState.DEAD;
             writable = false;
             receiving = false;
-            listeners.addAll(deathListeners);
+            listeners.addAll(exitListeners);
         });
-        listeners.forEach(listener -> listener.died(instance, MemoryRun.END));
+        listeners.forEach(listener -> listener.onExit(instance, MemoryProcess.EXIT_REASON));
     }
 
     /** Restarts the server's process: fenced, with all that it had committed. */
     public void restart() {
         locked(() -> {
-            starts++;
+            startCount++;
             state = ServerState.RUNNING;
             writable = false;
             receiving = false;
-            acknowledges = false;
-            acknowledgersRequired = 0;
+            sendsAcks = false;
+            requiredAcks = 0;
         });
     }
 
@@ -129,24 +131,24 @@ public final class MemoryServer {
     }
 
     /** Cuts the server off from the other servers, or connects it to them again. */
-    public void cut(boolean isCut) {
-        locked(() -> cut = isCut);
+    public void setPartitioned(boolean isolated) {
+        locked(() -> partitioned = isolated);
     }
 
     /** The name of the server's current process. */
     public String instance() {
-        return run().instance();
+        return process().instance();
     }
 
-    MemoryRun run() {
-        return new MemoryRun(this, starts);
+    MemoryProcess process() {
+        return new MemoryProcess(this, startCount);
     }
 
     /** The state of the present run; an earlier run is dead. */
-    ServerState stateOf(MemoryRun run) {
+    ServerState stateOf(MemoryProcess process) {
         fleet.lock.lock();
         try {
-            return run.pid() == starts ? state : ServerState.DEAD;
+            return process.pid() == startCount ? state : ServerState.DEAD;
         } finally {
             fleet.lock.unlock();
         }
@@ -157,11 +159,11 @@ public final class MemoryServer {
     }
 
     @Nullable
-    Endpoint source() {
+    HostPort source() {
         return source;
     }
 
-    GtidSet executed() {
+    MysqlGtidSet executed() {
         return executed;
     }
 
@@ -171,22 +173,22 @@ public final class MemoryServer {
     }
 
     /** Takes over all data of the other server, and follows no source afterwards. Call under the lock. */
-    void become(MemoryServer other) {
+    void cloneFrom(MemoryServer other) {
         history.clear();
         history.addAll(other.history);
         executed = other.executed;
-        written = Math.max(written, other.written);
+        lastSequence = Math.max(lastSequence, other.lastSequence);
         receiving = false;
         source = null;
     }
 
-    void follow(@Nullable Endpoint newSource) {
+    void follow(@Nullable HostPort newSource) {
         source = newSource;
         receiving = newSource != null;
     }
 
-    void onDeath(DeathListener listener) {
-        locked(() -> deathListeners.add(listener));
+    void onExit(ExitListener listener) {
+        locked(() -> exitListeners.add(listener));
     }
 
     boolean receivesFrom(MemoryServer other) {
@@ -194,24 +196,24 @@ public final class MemoryServer {
                 && other.address.equals(source)
                 && state == ServerState.RUNNING
                 && other.state == ServerState.RUNNING
-                && !cut
-                && !other.cut;
+                && !partitioned
+                && !other.partitioned;
     }
 
     boolean receive(MemoryServer other) {
-        boolean moved = false;
+        boolean progressed = false;
         for (Transaction transaction : other.history) {
             if (!history.contains(transaction)) {
                 commit(transaction);
-                moved = true;
+                progressed = true;
             }
         }
-        return moved;
+        return progressed;
     }
 
     private void commit(Transaction transaction) {
         history.add(transaction);
-        executed = executed.plus((GtidSet) PositionKind.MYSQL_GTID.parse(transaction.gtid()));
+        executed = executed.union((MysqlGtidSet) PositionKind.MYSQL_GTID.parse(transaction.gtid()));
     }
 
     private void locked(Runnable change) {

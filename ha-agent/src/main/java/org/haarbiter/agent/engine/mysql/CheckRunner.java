@@ -4,7 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.BiFunction;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.words.Problem;
+import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,38 +18,38 @@ final class CheckRunner implements AutoCloseable {
 
     private final MysqlSettings settings;
     private final long timeoutNanos;
-    private final BiFunction<String, SqlProblem, Problem> describe;
-    private final Map<String, Outcome> outcomes = new LinkedHashMap<>();
-    private Line line;
+    private final BiFunction<String, MysqlException, Problem> problemFactory;
+    private final Map<String, CheckState> states = new LinkedHashMap<>();
+    private ReconnectingMysqlConnection connection;
     private @Nullable ServerProcess server;
 
     /** One check: queries the server until the deadline ({@link System#nanoTime}), and adds what it finds. */
     @FunctionalInterface
     interface Check {
-        void run(Session session, long deadline, Findings found) throws SqlProblem;
+        void run(MysqlConnection session, long deadline, ProblemCollector found) throws MysqlException;
     }
 
     /** What is known of one check on the current server process. */
-    private static final class Outcome {
+    private static final class CheckState {
         /** The findings of the last run that finished; null if none did. */
         @Nullable
-        Findings found;
+        ProblemCollector findings;
 
         /** The session that still waits for this check's query. The check is not sent again meanwhile, so sessions cannot pile up. */
         @Nullable
-        Line waiting;
+        ReconnectingMysqlConnection pendingConnection;
 
         @Nullable
         Problem failure;
 
-        boolean blocks;
+        boolean blocksPromotion;
         boolean timedOut;
-        boolean current;
+        boolean inCurrentRound;
 
-        void stopWaiting() {
-            if (waiting != null) {
-                waiting.close();
-                waiting = null;
+        void closePending() {
+            if (pendingConnection != null) {
+                pendingConnection.close();
+                pendingConnection = null;
             }
         }
     }
@@ -58,27 +58,27 @@ final class CheckRunner implements AutoCloseable {
      * Creates a runner with a session of its own.
      *
      * @param timeoutNanos the timeout of each check
-     * @param describe makes the problem for a check's subject and its failure
+     * @param problemFactory makes the problem for a check's subject and its failure
      */
-    CheckRunner(MysqlSettings settings, long timeoutNanos, BiFunction<String, SqlProblem, Problem> describe) {
+    CheckRunner(MysqlSettings settings, long timeoutNanos, BiFunction<String, MysqlException, Problem> problemFactory) {
         this.settings = settings;
         this.timeoutNanos = timeoutNanos;
-        this.describe = describe;
-        this.line = new Line(settings);
+        this.problemFactory = problemFactory;
+        this.connection = new ReconnectingMysqlConnection(settings);
     }
 
     /** Begins a round of checks. Another server process starts without findings. */
-    void begin(ServerProcess process) {
+    void startRound(ServerProcess process) {
         if (process != server) {
             close();
-            outcomes.clear();
+            states.clear();
             server = process;
         }
-        outcomes.values().forEach(outcome -> outcome.current = false);
+        states.values().forEach(state -> state.inCurrentRound = false);
     }
 
-    /** As {@link #advisory}, for a check that can find a promotion blocker. Its failure is a promotion blocker too. */
-    boolean blocking(String subject, Check check) throws SqlProblem {
+    /** As {@link #runAdvisory}, for a check that can find a promotion blocker. Its failure is a promotion blocker too. */
+    boolean runBlocking(String subject, Check check) throws MysqlException {
         return run(subject, true, check);
     }
 
@@ -87,69 +87,70 @@ final class CheckRunner implements AutoCloseable {
      *
      * @param subject what the check reads, to complete "the server's ..."; unique among the checks
      * @return true if the check finished
-     * @throws SqlProblem only if the agent cannot log in or loses its session, so that no check can run
+     * @throws MysqlException only if the agent cannot log in or loses its session, so that no check can run
      */
-    boolean advisory(String subject, Check check) throws SqlProblem {
+    boolean runAdvisory(String subject, Check check) throws MysqlException {
         return run(subject, false, check);
     }
 
-    private boolean run(String subject, boolean blocking, Check check) throws SqlProblem {
+    private boolean run(String subject, boolean blocking, Check check) throws MysqlException {
         ServerProcess process = server;
         if (process == null) {
             throw new IllegalStateException("begin() must be called before a check");
         }
         long deadline = System.nanoTime() + timeoutNanos;
-        line.with(process, deadline, Session::ready);
-        Outcome outcome = outcomes.computeIfAbsent(subject, key -> new Outcome());
-        outcome.current = true;
+        connection.withSession(process, deadline, MysqlConnection::isReady);
+        CheckState state = states.computeIfAbsent(subject, key -> new CheckState());
+        state.inCurrentRound = true;
         try {
-            if (outcome.waiting != null) {
-                outcome.waiting.settle(process, System.nanoTime());
-                outcome.stopWaiting();
+            if (state.pendingConnection != null) {
+                state.pendingConnection.drainPending(process, System.nanoTime());
+                state.closePending();
             }
-            outcome.found = line.with(process, deadline, session -> {
-                Findings found = new Findings();
+            state.findings = connection.withSession(process, deadline, session -> {
+                ProblemCollector found = new ProblemCollector();
                 check.run(session, deadline, found);
                 return found;
             });
-            outcome.failure = null;
-            outcome.timedOut = false;
+            state.failure = null;
+            state.timedOut = false;
             return true;
-        } catch (SqlProblem e) {
-            if (e.kind() == SqlProblem.Kind.LOST) {
-                outcome.stopWaiting();
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.LOST) {
+                state.closePending();
                 throw e;
             }
             LOG.debug("checking the server's {}", subject, e);
-            if (line.outstanding()) {
-                outcome.waiting = line;
-                line = new Line(settings);
+            if (connection.isPending()) {
+                state.pendingConnection = connection;
+                connection = new ReconnectingMysqlConnection(settings);
             }
-            boolean timeout = e.kind() == SqlProblem.Kind.NO_ANSWER || e.code() == SqlEngine.LOCK_WAIT_TIMEOUT;
-            if (!timeout || outcome.timedOut) {
-                outcome.failure = describe.apply(subject, e);
+            boolean timeout = e.kind() == MysqlException.Kind.NO_ANSWER || e.code() == SqlEngine.LOCK_WAIT_TIMEOUT;
+            if (!timeout || state.timedOut) {
+                state.failure = problemFactory.apply(subject, e);
                 // A replica that was checked before must not lose its eligibility only because it is overloaded.
-                outcome.blocks = blocking && (!timeout || outcome.found == null);
+                state.blocksPromotion = blocking && (!timeout || state.findings == null);
             }
-            outcome.timedOut = timeout;
+            state.timedOut = timeout;
             return false;
         }
     }
 
     /** True if a check of this round has timed out, and has no findings from an earlier round. */
-    boolean incomplete() {
-        return outcomes.values().stream().anyMatch(one -> one.current && one.timedOut && one.found == null);
+    boolean isIncomplete() {
+        return states.values().stream()
+                .anyMatch(state -> state.inCurrentRound && state.timedOut && state.findings == null);
     }
 
     /** The findings and failures of this round's checks. */
-    Findings findings() {
-        Findings all = new Findings();
-        for (Outcome outcome : outcomes.values()) {
-            if (outcome.current && outcome.found != null) {
-                all.addAll(outcome.found);
+    ProblemCollector findings() {
+        ProblemCollector all = new ProblemCollector();
+        for (CheckState state : states.values()) {
+            if (state.inCurrentRound && state.findings != null) {
+                all.addAll(state.findings);
             }
-            if (outcome.current && outcome.failure != null) {
-                all.obstacleIf(outcome.blocks, outcome.failure);
+            if (state.inCurrentRound && state.failure != null) {
+                all.add(state.blocksPromotion, state.failure);
             }
         }
         return all;
@@ -157,12 +158,12 @@ final class CheckRunner implements AutoCloseable {
 
     /** Closes the session; the next check logs in again. */
     void disconnect() {
-        line.close();
+        connection.close();
     }
 
     @Override
     public void close() {
         disconnect();
-        outcomes.values().forEach(Outcome::stopWaiting);
+        states.values().forEach(CheckState::closePending);
     }
 }

@@ -4,19 +4,19 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** MariaDB's statements and answers for its connections to sources. */
-final class MariadbChannels implements OtherChannels.Dialect {
+final class MariadbChannels implements UnmanagedChannels.Dialect {
     @Override
     public String listSql() {
         return "SHOW ALL SLAVES STATUS";
     }
 
     @Override
-    public List<OtherChannels.Channel> channels(Rows rows) {
-        List<OtherChannels.Channel> all = new ArrayList<>();
+    public List<UnmanagedChannels.Channel> parseChannels(QueryResult rows) {
+        List<UnmanagedChannels.Channel> channels = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             String name = rows.text(i, "Connection_name");
             if (!name.isEmpty()) {
-                all.add(new OtherChannels.Channel(
+                channels.add(new UnmanagedChannels.Channel(
                         name,
                         rows.text(i, "Master_Host") + ":" + rows.text(i, "Master_Port"),
                         !rows.text(i, "Slave_IO_Running").equals("No"),
@@ -24,21 +24,21 @@ final class MariadbChannels implements OtherChannels.Dialect {
                         rows.text(i, "Slave_SQL_Running").equals("Yes")));
             }
         }
-        return all;
+        return channels;
     }
 
     @Override
-    public String stopInputSql(String channel) {
-        return "STOP SLAVE " + SqlEngine.quoted(channel) + " IO_THREAD";
+    public String stopReceiverSql(String channel) {
+        return "STOP SLAVE " + SqlEngine.quote(channel) + " IO_THREAD";
     }
 
     @Override
-    public String startInputSql(String channel) {
-        return "START SLAVE " + SqlEngine.quoted(channel) + " IO_THREAD";
+    public String startReceiverSql(String channel) {
+        return "START SLAVE " + SqlEngine.quote(channel) + " IO_THREAD";
     }
 
     @Override
     public String startSql(String channel) {
-        return "START SLAVE " + SqlEngine.quoted(channel);
+        return "START SLAVE " + SqlEngine.quote(channel);
     }
 }

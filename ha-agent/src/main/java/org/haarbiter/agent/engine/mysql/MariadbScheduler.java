@@ -1,8 +1,8 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 
 /**
  * Keeps MariaDB's event scheduler off while an adopted server is read-only, because read_only does not stop every definer. Turns it on
@@ -15,7 +15,7 @@ final class MariadbScheduler {
     private final boolean managed;
 
     /** The scheduler was on at the last probe. */
-    private volatile boolean on;
+    private volatile boolean enabled;
 
     /** This agent has turned the scheduler of the current server process off. */
     private volatile boolean suspended;
@@ -25,19 +25,19 @@ final class MariadbScheduler {
     }
 
     /** Takes the value of event_scheduler from a probe. */
-    void probed(String value) {
-        on = value.equals("ON");
+    void onProbe(String value) {
+        enabled = value.equals("ON");
     }
 
     /** Notes that the agent is about to turn the scheduler off. */
-    void suspending() {
-        if (on) {
+    void onSuspend() {
+        if (enabled) {
             suspended = true;
         }
     }
 
     /** Notes that the server is a new process, whose configuration file has set the scheduler. */
-    void restarted() {
+    void onRestart() {
         suspended = false;
     }
 
@@ -46,9 +46,10 @@ final class MariadbScheduler {
      *
      * @param adopted false to change nothing
      */
-    void reconcile(Session session, boolean adopted, long deadline, Findings found) throws SqlProblem {
-        List<Rows> results =
-                session.run("SELECT @@global.read_only, @@global.event_scheduler;" + Events.WANTED, deadline);
+    void reconcile(MysqlConnection session, boolean adopted, long deadline, ProblemCollector found)
+            throws MysqlException {
+        List<QueryResult> results = session.run(
+                "SELECT @@global.read_only, @@global.event_scheduler;" + EventScheduler.COUNT_ACTIVE_SQL, deadline);
         boolean primary = results.get(0).text(0, 0).equals("0");
         boolean running = results.get(0).text(0, 1).equals("ON");
         long events = results.get(1).number(0, "COUNT(*)", 0);
@@ -60,10 +61,10 @@ final class MariadbScheduler {
             session.run(running ? "SET GLOBAL event_scheduler=0" : FOLLOW_READ_ONLY, deadline);
             suspended = running;
         } else if (primary && !managed && events > 0) {
-            found.problem(Problem.warning(
+            found.addProblem(Problem.warning(
                     ProblemCode.EVENTS_NOT_RUNNING,
                     "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.",
-                    Events.MANAGE + " to run them. Otherwise disable or drop them."));
+                    EventScheduler.MANAGE_REMEDY + " to run them. Otherwise disable or drop them."));
         }
     }
 }

@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** MySQL's statements and answers for its replication channels. */
-final class MysqlChannels implements OtherChannels.Dialect {
+final class MysqlChannels implements UnmanagedChannels.Dialect {
     @Override
     public String listSql() {
         return "SELECT c.CHANNEL_NAME, c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.LAST_ERROR_NUMBER,"
@@ -15,31 +15,31 @@ final class MysqlChannels implements OtherChannels.Dialect {
     }
 
     @Override
-    public List<OtherChannels.Channel> channels(Rows rows) {
-        List<OtherChannels.Channel> all = new ArrayList<>();
+    public List<UnmanagedChannels.Channel> parseChannels(QueryResult rows) {
+        List<UnmanagedChannels.Channel> channels = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
-            all.add(new OtherChannels.Channel(
+            channels.add(new UnmanagedChannels.Channel(
                     rows.text(i, "CHANNEL_NAME"),
                     rows.text(i, "HOST") + ":" + rows.text(i, "PORT"),
                     !rows.text(i, "INPUT").equals("OFF"),
                     (int) rows.number(i, "LAST_ERROR_NUMBER", 0),
                     rows.text(i, "APPLIER").equals("ON")));
         }
-        return all;
+        return channels;
     }
 
     @Override
-    public String stopInputSql(String channel) {
-        return "STOP REPLICA IO_THREAD FOR CHANNEL " + SqlEngine.quoted(channel);
+    public String stopReceiverSql(String channel) {
+        return "STOP REPLICA IO_THREAD FOR CHANNEL " + SqlEngine.quote(channel);
     }
 
     @Override
-    public String startInputSql(String channel) {
-        return "START REPLICA IO_THREAD FOR CHANNEL " + SqlEngine.quoted(channel);
+    public String startReceiverSql(String channel) {
+        return "START REPLICA IO_THREAD FOR CHANNEL " + SqlEngine.quote(channel);
     }
 
     @Override
     public String startSql(String channel) {
-        return "START REPLICA FOR CHANNEL " + SqlEngine.quoted(channel);
+        return "START REPLICA FOR CHANNEL " + SqlEngine.quote(channel);
     }
 }

@@ -12,37 +12,41 @@ import org.slf4j.LoggerFactory;
 final class MysqlDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
 
-    private static final String OWN = " FOR CHANNEL ''";
-    private static final String DELAY =
+    private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
+    private static final String DELAY_SQL =
             "SELECT DESIRED_DELAY FROM performance_schema.replication_applier_configuration" + " WHERE CHANNEL_NAME=''";
-    private static final String TO_NOBODY = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=1" + OWN
-            + ";START REPLICA IO_THREAD" + OWN + ";";
-    private static final String TAKE_OFF = "STOP REPLICA SQL_THREAD" + OWN
-            + ";CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0" + OWN + ";START REPLICA SQL_THREAD" + OWN;
+    private static final String DUMMY_SOURCE_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=1"
+            + DEFAULT_CHANNEL + ";START REPLICA IO_THREAD" + DEFAULT_CHANNEL + ";";
+    private static final String REMOVE_DELAY_SQL =
+            "STOP REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0"
+                    + DEFAULT_CHANNEL + ";START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
 
     private MysqlDelay() {}
 
-    private static long delay(Rows configuration) {
+    private static long delaySeconds(QueryResult configuration) {
         return configuration.isEmpty() ? 0 : configuration.number(0, "DESIRED_DELAY", 0);
     }
 
     /**
      * Takes the delay off a server that must apply what it has received; does nothing if there is no delay.
      *
-     * @param now the replication state a moment ago
+     * @param status the replication state a moment ago
      */
-    static void takeOff(SqlEngine engine, Replication now, long deadline) throws EngineException {
-        String aim = "taking off the replica's delay";
-        long seconds = delay(engine.run(aim, DELAY, deadline).get(0));
+    static void remove(SqlEngine engine, ReplicaStatus status, long deadline) throws EngineException {
+        String operation = "taking off the replica's delay";
+        long seconds = delaySeconds(engine.run(operation, DELAY_SQL, deadline).get(0));
         if (seconds <= 0) {
             return;
         }
-        LOG.warn("{} of {} s", aim, seconds);
-        if (now.input() != Replication.Input.STOPPED) {
-            engine.run(aim, TAKE_OFF, deadline);
+        LOG.warn("{} of {} s", operation, seconds);
+        if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
+            engine.run(operation, REMOVE_DELAY_SQL, deadline);
             return;
         }
-        String applier = now.applier() ? "" : "START REPLICA SQL_THREAD" + OWN + ";";
-        engine.run(aim, applier + TO_NOBODY + TAKE_OFF + ";STOP REPLICA IO_THREAD" + OWN, deadline);
+        String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
+        engine.run(
+                operation,
+                startApplierSql + DUMMY_SOURCE_SQL + REMOVE_DELAY_SQL + ";STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL,
+                deadline);
     }
 }

@@ -6,20 +6,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
-import org.haarbiter.agent.engine.Following;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Patience;
-import org.haarbiter.agent.engine.Progress;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.agent.engine.Traits;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.GtidSet;
-import org.haarbiter.words.Position;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,65 +28,67 @@ import org.slf4j.LoggerFactory;
 public final class MysqlEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlEngine.class);
 
-    private static final Traits TRAITS = new Traits("mysql", PositionKind.MYSQL_GTID, true);
+    private static final EngineCapabilities CAPABILITIES =
+            new EngineCapabilities("mysql", PositionKind.MYSQL_GTID, true);
 
-    private static final long ASK_NANOS = 20_000_000;
-    private static final long CUT_NANOS = 100_000_000;
-    private static final long STOP_NANOS = 100_000_000;
+    private static final long QUERY_WAIT_NANOS = 20_000_000;
+    private static final long DISCONNECT_TIMEOUT_NANOS = 100_000_000;
+    private static final long STOP_TIMEOUT_NANOS = 100_000_000;
     private static final long WAIT_STEP_MILLIS = 200;
 
     /**
      * The shortest acknowledgement timeout that counts as unlimited. A shorter one lets a commit through unacknowledged while an
      * operator still examines the outage.
      */
-    private static final long WITHOUT_LIMIT_MILLIS = 3_600_000;
+    private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
 
     private static final String READ_ONLY = "SET GLOBAL super_read_only=1";
-    private static final String NOTHING = "DO 0";
+    private static final String NO_OP = "DO 0";
 
     /**
      * The clause for the group's own channel. A member may also have an operator's channels: without this clause a statement means all
      * channels, or is refused.
      */
-    private static final String OWN_CHANNEL = " FOR CHANNEL ''";
+    private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
 
-    private static final String CUT_INPUT = "STOP REPLICA IO_THREAD" + OWN_CHANNEL;
-    private static final String START_APPLIER = "START REPLICA SQL_THREAD" + OWN_CHANNEL;
-    private static final String START = "START REPLICA" + OWN_CHANNEL;
-    private static final String STOP = "STOP REPLICA" + OWN_CHANNEL;
-    private static final String FORGET_SOURCE = "RESET REPLICA ALL" + OWN_CHANNEL;
+    private static final String STOP_RECEIVER = "STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL;
+    private static final String START_APPLIER = "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
+    private static final String START_REPLICA = "START REPLICA" + DEFAULT_CHANNEL;
+    private static final String STOP_REPLICA = "STOP REPLICA" + DEFAULT_CHANNEL;
+    private static final String RESET_REPLICA = "RESET REPLICA ALL" + DEFAULT_CHANNEL;
 
     /**
      * The options for reconnecting to a source. By default a server retries after a minute, and gives up after ten tries: the first
      * write would wait that long.
      */
-    private static final String PATIENCE =
+    private static final String RETRY_OPTIONS =
             "SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=100000, SOURCE_HEARTBEAT_PERIOD=0.2";
 
-    private static final long LEAST_RETRIES = 1_000;
+    private static final long MIN_RETRIES = 1_000;
 
-    /** The query for clients' sessions, for {@link WriteJam}. */
-    static final String SESSIONS =
+    /** The query for clients' sessions, for {@link BlockedWriteResolver}. */
+    static final String SESSIONS_SQL =
             "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER, PROCESSLIST_COMMAND AS COMMAND,"
                     + " PROCESSLIST_TIME AS TIME, CONNECTION_TYPE<>'Socket' AS REMOTE FROM performance_schema.threads"
                     + " WHERE CONNECTION_TYPE IS NOT NULL AND PROCESSLIST_ID IS NOT NULL";
 
-    /** The query for waiting statements and the lock's holder, for {@link HeldLock}. */
-    static final String LOCKED = "SELECT (SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_STATE IN"
-            + " ('Waiting for global read lock', 'Waiting for commit lock')) AS WAITING,"
-            + " (SELECT MIN(T.PROCESSLIST_ID) FROM performance_schema.metadata_locks L JOIN performance_schema.threads T"
-            + " ON T.THREAD_ID=L.OWNER_THREAD_ID WHERE L.OBJECT_TYPE IN ('GLOBAL', 'COMMIT') AND L.LOCK_TYPE='SHARED'"
-            + " AND L.LOCK_STATUS='GRANTED') AS HOLDER";
+    /** The query for waiting statements and the lock's holder, for {@link GlobalLockDetector}. */
+    static final String GLOBAL_LOCK_SQL =
+            "SELECT (SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_STATE IN"
+                    + " ('Waiting for global read lock', 'Waiting for commit lock')) AS WAITING,"
+                    + " (SELECT MIN(T.PROCESSLIST_ID) FROM performance_schema.metadata_locks L JOIN performance_schema.threads T"
+                    + " ON T.THREAD_ID=L.OWNER_THREAD_ID WHERE L.OBJECT_TYPE IN ('GLOBAL', 'COMMIT') AND L.LOCK_TYPE='SHARED'"
+                    + " AND L.LOCK_STATUS='GRANTED') AS HOLDER";
 
-    private static final String RETRIES = "SELECT CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT FROM"
+    private static final String RETRY_SETTINGS_SQL = "SELECT CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT FROM"
             + " performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''";
     private static final String ALLOW_READS = "SET GLOBAL offline_mode=0";
 
-    private static final String NO_ACKNOWLEDGEMENT = "SET GLOBAL rpl_semi_sync_source_enabled=0";
+    private static final String DISABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=0";
 
-    private static final String LONGEST_TIMEOUT = "4294967295";
+    private static final String MAX_ACK_TIMEOUT = "4294967295";
 
-    private static final int OFFLINE = 3032;
+    private static final int OFFLINE_MODE = 3032;
     private static final int NOT_CONFIGURED = 1200;
     private static final int NO_SOURCE = 13117;
     private static final int STOP_APPLIER_FIRST = 3081;
@@ -102,9 +104,9 @@ public final class MysqlEngine extends SqlEngine {
             "RELOAD");
 
     /** True if, at each start, the server asks its source anew for the changes that it hasn't applied. */
-    private volatile boolean recoversRelay;
+    private volatile boolean relayLogRecovery;
 
-    private volatile SemiSync semiSync = SemiSync.UNKNOWN;
+    private volatile SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
     /** Starts watching; the server may come later. */
     public MysqlEngine(MysqlSettings settings) {
@@ -112,8 +114,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public Traits traits() {
-        return TRAITS;
+    public EngineCapabilities capabilities() {
+        return CAPABILITIES;
     }
 
     @Override
@@ -123,12 +125,12 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    Probe readProbe(Rows rows) {
-        boolean open = rows.text(0, 2).equals("0") && rows.text(0, 3).equals("0");
-        return new Probe(
+    ProbeResult parseProbe(QueryResult rows) {
+        boolean writable = rows.text(0, 2).equals("0") && rows.text(0, 3).equals("0");
+        return new ProbeResult(
                 rows.text(0, 0),
                 rows.text(0, 1),
-                open,
+                writable,
                 PositionKind.MYSQL_GTID.parse(rows.text(0, 4)),
                 PositionKind.MYSQL_GTID.parse(rows.text(0, 5)).toString());
     }
@@ -147,14 +149,14 @@ public final class MysqlEngine extends SqlEngine {
                 + " JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)"
                 + " WHERE c.CHANNEL_NAME='';"
                 + "SELECT @@global.max_connections AS MAX_CONNECTIONS"
-                + (semiSync.source()
+                + (plugins.sourceLoaded()
                         ? ", @@global.rpl_semi_sync_source_enabled AS SOURCE_ENABLED,"
                                 + " @@global.rpl_semi_sync_source_wait_for_replica_count AS SOURCE_COUNT,"
                                 + " @@global.rpl_semi_sync_source_timeout AS SOURCE_TIMEOUT,"
                                 + " @@global.rpl_semi_sync_source_wait_no_replica AS SOURCE_WAITS,"
                                 + " @@global.rpl_semi_sync_source_wait_point AS SOURCE_POINT"
                         : "")
-                + (semiSync.replica() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "")
+                + (plugins.replicaLoaded() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "")
                 + ";SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_source_status',"
                 + "'Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions','Rpl_semi_sync_source_yes_tx',"
                 + "'Rpl_semi_sync_source_no_times',"
@@ -162,32 +164,32 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    Replication readReplication(List<Rows> results, Position applied) {
-        Rows channel = results.get(0);
-        Rows settings = results.get(1);
-        Rows counters = results.get(2);
+    ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
+        QueryResult channel = results.get(0);
+        QueryResult settings = results.get(1);
+        QueryResult counters = results.get(2);
         boolean configured =
                 !channel.isEmpty() && !channel.text(0, "HOST").isEmpty() && channel.number(0, "PORT", 0) > 0;
-        Replication.Input input = Replication.Input.STOPPED;
+        ReplicaStatus.ReceiverState receiver = ReplicaStatus.ReceiverState.STOPPED;
         Position received = applied;
         if (configured) {
-            input = switch (channel.text(0, "INPUT")) {
-                case "ON" -> Replication.Input.RUNNING;
-                case "CONNECTING" -> Replication.Input.TRYING;
-                default -> Replication.Input.STOPPED;
+            receiver = switch (channel.text(0, "INPUT")) {
+                case "ON" -> ReplicaStatus.ReceiverState.RUNNING;
+                case "CONNECTING" -> ReplicaStatus.ReceiverState.TRYING;
+                default -> ReplicaStatus.ReceiverState.STOPPED;
             };
-            received = plus(applied, channel.text(0, "RECEIVED_TRANSACTION_SET"));
+            received = union(applied, channel.text(0, "RECEIVED_TRANSACTION_SET"));
         }
-        boolean sourceSide = settings.text(0, "SOURCE_ENABLED").equals("1");
-        boolean waits = sourceSide
+        boolean sourceEnabled = settings.text(0, "SOURCE_ENABLED").equals("1");
+        boolean waitsForAcks = sourceEnabled
                 && settings.text(0, "SOURCE_WAITS").equals("1")
                 && settings.text(0, "SOURCE_POINT").equals("AFTER_SYNC")
-                && settings.number(0, "SOURCE_TIMEOUT", 0) >= WITHOUT_LIMIT_MILLIS
-                && counters.named("Rpl_semi_sync_source_status").equals("ON")
-                && !switchedOff.byOthers(counters.number("Rpl_semi_sync_source_no_times", -1));
-        return new Replication(
-                configured ? new Endpoint(channel.text(0, "HOST"), (int) channel.number(0, "PORT", 0)) : null,
-                input,
+                && settings.number(0, "SOURCE_TIMEOUT", 0) >= UNLIMITED_TIMEOUT_MILLIS
+                && counters.variable("Rpl_semi_sync_source_status").equals("ON")
+                && !driftDetector.wasDisabledExternally(counters.number("Rpl_semi_sync_source_no_times", -1));
+        return new ReplicaStatus(
+                configured ? new HostPort(channel.text(0, "HOST"), (int) channel.number(0, "PORT", 0)) : null,
+                receiver,
                 configured ? (int) channel.number(0, "LAST_ERROR_NUMBER", 0) : 0,
                 configured ? channel.text(0, "LAST_ERROR_MESSAGE") : "",
                 configured && channel.text(0, "APPLIER").equals("ON"),
@@ -198,39 +200,41 @@ public final class MysqlEngine extends SqlEngine {
                         ? channel.text(0, "COUNT_RECEIVED_HEARTBEATS") + " "
                                 + channel.text(0, "LAST_HEARTBEAT_TIMESTAMP")
                         : "",
-                new Replication.SemiSyncState(
+                new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
-                        sourceSide,
-                        semiSync.source() ? (int) counters.number("Rpl_semi_sync_source_clients", -1) : -1,
-                        waits ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
+                        sourceEnabled,
+                        plugins.sourceLoaded() ? (int) counters.number("Rpl_semi_sync_source_clients", -1) : -1,
+                        waitsForAcks ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
                         counters.number("Rpl_semi_sync_source_wait_sessions", 0),
                         counters.number("Rpl_semi_sync_source_yes_tx", 0)),
-                new Replication.Connections(
+                new ReplicaStatus.Connections(
                         counters.number("Threads_connected", 0),
                         settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
                         counters.number("Connection_errors_max_connections", 0)));
     }
 
-    private static Position plus(Position applied, String received) {
-        return ((GtidSet) applied).plus((GtidSet) PositionKind.MYSQL_GTID.parse(received));
+    private static Position union(Position applied, String received) {
+        return ((MysqlGtidSet) applied).union((MysqlGtidSet) PositionKind.MYSQL_GTID.parse(received));
     }
 
     @Override
-    void attached(ServerProcess server, long deadline) throws SqlProblem {
-        List<Rows> results = runStatus(server, SemiSync.SQL + ";SELECT @@global.relay_log_recovery", deadline);
-        semiSync = SemiSync.of(results.get(0));
-        recoversRelay = results.get(1).text(0, 0).equals("1");
+    void onAttach(ServerProcess server, long deadline) throws MysqlException {
+        List<QueryResult> results =
+                runStatusQuery(server, SemiSyncPlugins.SQL + ";SELECT @@global.relay_log_recovery", deadline);
+        plugins = SemiSyncPlugins.of(results.get(0));
+        relayLogRecovery = results.get(1).text(0, 0).equals("1");
     }
 
     @Override
-    boolean restartDrops() {
-        return recoversRelay;
+    boolean dropsRelayLogOnRestart() {
+        return relayLogRecovery;
     }
 
     /** Checks the semi-synchronous plugins again: somebody may load one while the server runs. */
     @Override
-    void learn(ServerProcess server, long deadline) throws SqlProblem {
-        semiSync = SemiSync.of(runBeside(server, SemiSync.SQL, deadline).get(0));
+    void refreshMetadata(ServerProcess server, long deadline) throws MysqlException {
+        plugins = SemiSyncPlugins.of(
+                runCheckQuery(server, SemiSyncPlugins.SQL, deadline).get(0));
     }
 
     /**
@@ -239,13 +243,13 @@ public final class MysqlEngine extends SqlEngine {
      * instead of 2. A replica of a just promoted server is the first to use that account, and the first write waits for it.
      */
     @Override
-    void keepLoginsQuick(long deadlineNanos) {
+    void warmLoginCache(long deadlineNanos) {
         String user = settings().replication().user();
-        try (Session session = Session.connect(
+        try (MysqlConnection session = MysqlConnection.connect(
                 settings().socket(), user, settings().replication().password())) {
             session.login(deadlineNanos);
-        } catch (SqlProblem | IOException e) {
-            if (!(e instanceof SqlProblem problem && problem.code() == OFFLINE)) {
+        } catch (MysqlException | IOException e) {
+            if (!(e instanceof MysqlException cause && cause.code() == OFFLINE_MODE)) {
                 LOG.info(
                         "{} can't log in here ({}): the first follower may take longer to attach",
                         user,
@@ -255,16 +259,16 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    String grant() {
-        String account = quoted(settings().agent().user()) + "@'localhost'";
+    String grantSql() {
+        String account = quote(settings().agent().user()) + "@'localhost'";
         return "GRANT " + String.join(", ", PRIVILEGES) + ", CLONE_ADMIN ON *.* TO " + account
                 + "; GRANT SELECT ON performance_schema.* TO " + account
                 + "; GRANT SELECT ON mysql.* TO " + account;
     }
 
     @Override
-    List<Problem> check(Session session, long deadline) throws SqlProblem {
-        List<Rows> results = session.run(
+    List<Problem> checkDurability(MysqlConnection session, long deadline) throws MysqlException {
+        List<QueryResult> results = session.run(
                 "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('enforce_gtid_consistency',"
                         + "'sync_binlog','innodb_flush_log_at_trx_commit','relay_log_recovery',"
                         + "'sync_relay_log','skip_replica_start','rpl_semi_sync_source_wait_point');"
@@ -274,28 +278,29 @@ public final class MysqlEngine extends SqlEngine {
                         + " VARIABLE_NAME IN ('super_read_only','offline_mode')",
                 deadline);
         List<Problem> problems = new ArrayList<>();
-        Rows variables = results.get(0);
-        must(problems, variables, "sync_binlog", "1", "A host crash loses acknowledged writes.");
-        must(problems, variables, "innodb_flush_log_at_trx_commit", "1", "A host crash loses acknowledged writes.");
-        must(
+        QueryResult variables = results.get(0);
+        checkVariable(problems, variables, "sync_binlog", "1", "A host crash loses acknowledged writes.");
+        checkVariable(
+                problems, variables, "innodb_flush_log_at_trx_commit", "1", "A host crash loses acknowledged writes.");
+        checkVariable(
                 problems,
                 variables,
                 "relay_log_recovery",
                 "OFF",
                 "A restart discards transactions that were acknowledged but not yet applied.");
-        must(
+        checkVariable(
                 problems,
                 variables,
                 "sync_relay_log",
                 "1",
                 "A host crash loses transactions that this replica acknowledged.");
-        must(
+        checkVariable(
                 problems,
                 variables,
                 "skip_replica_start",
                 "ON",
                 "The server would replicate from an old source after a restart.");
-        Rows persisted = results.get(1);
+        QueryResult persisted = results.get(1);
         for (int i = 0; i < persisted.size(); i++) {
             if (persisted.text(i, 1).equals("OFF")) {
                 problems.add(Problem.warning(
@@ -305,7 +310,7 @@ public final class MysqlEngine extends SqlEngine {
                         "Run: RESET PERSIST " + persisted.text(i, 0)));
             }
         }
-        Rows sources = results.get(2);
+        QueryResult sources = results.get(2);
         for (int i = 0; i < sources.size(); i++) {
             if (sources.text(i, 1).equals("COMPILED")) {
                 problems.add(startsWritable(sources.text(i, 0)));
@@ -315,17 +320,18 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void judge(CheckRunner checks) throws SqlProblem {
-        checks.blocking("semi-sync plugins", (session, deadline, found) -> semiSync.judge(found));
-        MysqlFitness.running(checks, settings().agent().user(), hasSource());
-        checks.advisory(
+    void checkDynamicSettings(CheckRunner checks) throws MysqlException {
+        checks.runBlocking("semi-sync plugins", (session, deadline, found) -> plugins.check(found));
+        MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), hasSource());
+        checks.runAdvisory(
                 "events",
-                (session, deadline, found) -> Events.judge(session, settings().manageEvents(), deadline, found));
+                (session, deadline, found) ->
+                        EventScheduler.checkEvents(session, settings().manageEvents(), deadline, found));
     }
 
     @Override
-    void judgeStart(CheckRunner checks) throws SqlProblem {
-        MysqlFitness.started(checks, settings().agent().user());
+    void checkStaticSettings(CheckRunner checks) throws MysqlException {
+        MysqlEligibilityChecks.checkStaticSettings(checks, settings().agent().user());
     }
 
     @Override
@@ -336,7 +342,7 @@ public final class MysqlEngine extends SqlEngine {
     // Commands.
 
     @Override
-    public void fence(Duration limit, Patience patience) throws EngineException {
+    public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         ServerProcess target = fenceTarget();
         if (target == null) {
             return;
@@ -346,21 +352,23 @@ public final class MysqlEngine extends SqlEngine {
         // up.
         // A clone refuses a read-only server, at its end too, and a server that is cloned has no clients' data to
         // write.
-        boolean readOnly = replacing() || attempt("refusing writes", true, target, READ_ONLY, start + ASK_NANOS);
-        ResumableQuery offline = new ResumableQuery("SET GLOBAL offline_mode=1");
-        boolean cut = insist("cutting the clients", false, target, offline, start + CUT_NANOS, patience);
-        if (cut || target.look() != null) {
+        boolean readOnly =
+                isRebuilding() || attempt("refusing writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
+        ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
+        boolean disconnected = attemptWithRetries(
+                "cutting the clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS, gracePeriod);
+        if (disconnected || target.pollExit() != null) {
             if (!readOnly) {
                 LOG.warn("clients are cut, and read-only waits for commits that nobody acknowledges");
             }
             return;
         }
-        killUnlessClosed(
+        killUnlessFenced(
                 target, "it didn't refuse its clients within " + (System.nanoTime() - start) / 1_000_000 + " ms");
     }
 
     @Override
-    String refuseWritesSql() {
+    String readOnlySql() {
         return READ_ONLY;
     }
 
@@ -370,111 +378,116 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public @Nullable Observation seal(Duration limit) throws EngineException {
-        requireData("cutting replication's input");
-        long deadline = System.nanoTime() + limit.toNanos();
+    public @Nullable Observation seal(Duration timeout) throws EngineException {
+        requireDataAllowingLogReset("cutting replication's input");
+        long deadline = System.nanoTime() + timeout.toNanos();
         ServerProcess server = server();
-        Observation seen;
+        Observation observation;
         try {
             // Read-only: a commit that waits for acknowledgements isn't part of the position, and may become so.
-            seen = seen(server, cutInput(CUT_INPUT + ";" + READ_ONLY + ";" + lookSql(), deadline), 2);
-        } catch (SqlProblem e) {
-            if (notAReplica(e)) {
-                refuseWrites("making its position final", deadline);
+            observation = toObservation(
+                    server, stopReceiver(STOP_RECEIVER + ";" + READ_ONLY + ";" + fullProbeSql(), deadline), 2);
+        } catch (MysqlException e) {
+            if (isNotReplicaError(e)) {
+                setReadOnly("making its position final", deadline);
                 return null;
             }
-            killIfStranded(e);
-            throw failed("cutting replication's input", e);
+            killIfCommitsStuck(e);
+            throw failure("cutting replication's input", e);
         }
-        disturbedOthers();
-        Replication now = lastReplication();
-        if (now != null && now.source() != null && !now.applier() && now.applierErrno() == 0) {
+        scheduleChannelRestart();
+        ReplicaStatus status = lastReplication();
+        if (status != null && status.source() != null && !status.applierRunning() && status.applierErrno() == 0) {
             startApplier(deadline);
             return null;
         }
-        return seen;
+        return observation;
     }
 
     /**
      * Runs the statements that stop the input, and cuts readers if that is held up. A reader's table lock holds up the applier, and with
      * it the stop; no member could be promoted meanwhile. Readers may come back once this server follows a source again.
      */
-    private List<Rows> cutInput(String sql, long deadline) throws EngineException, SqlProblem {
-        long began = System.nanoTime();
-        long readersNanos = began + Math.min(Standstill.READERS_NANOS, (deadline - began) / 2);
+    private List<QueryResult> stopReceiver(String sql, long deadline) throws EngineException, MysqlException {
+        long startNanos = System.nanoTime();
+        long readerDeadline =
+                startNanos + Math.min(ApplierStallDetector.STALL_TIMEOUT_NANOS, (deadline - startNanos) / 2);
         // A lock wait timeout arrives just after this loop. Only that error shows a former primary's stranded commits.
         ResumableQuery query = new ResumableQuery(sql);
         do {
             try {
-                return tryRun(query, Math.min(readersNanos, System.nanoTime() + ASK_NANOS));
-            } catch (SqlProblem e) {
-                if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
+                return tryRun(query, Math.min(readerDeadline, System.nanoTime() + QUERY_WAIT_NANOS));
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.NO_ANSWER) {
                     throw e;
                 }
             }
             abortConnectionAttempt();
-        } while (System.nanoTime() - readersNanos < 0);
+        } while (System.nanoTime() - readerDeadline < 0);
         attempt(
                 "cutting readers, of whom one may hold up replication",
                 false,
                 server(),
                 "SET GLOBAL offline_mode=1",
-                System.nanoTime() + CUT_NANOS);
+                System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
         // The offline mode spares administrative accounts, such as a backup's.
-        return tryRunPastReaders(query, deadline);
+        return tryRunEvictingReaders(query, deadline);
     }
 
     /** Resets the receiver thread's connection while it is being opened. The thread would ignore a stop for up to {@code replica_net_timeout}. */
     private void abortConnectionAttempt() throws EngineException {
-        Replication now = lastReplication();
-        Endpoint source = now == null || now.input() != Replication.Input.TRYING ? null : now.source();
+        ReplicaStatus status = lastReplication();
+        HostPort source =
+                status == null || status.receiver() != ReplicaStatus.ReceiverState.TRYING ? null : status.source();
         if (source != null) {
             resetOutgoing(source.port(), server());
         }
     }
 
-    private static boolean notAReplica(SqlProblem e) {
-        return e.kind() == SqlProblem.Kind.REFUSED && (e.code() == NOT_CONFIGURED || e.code() == NO_SOURCE);
+    private static boolean isNotReplicaError(MysqlException e) {
+        return e.kind() == MysqlException.Kind.REFUSED && (e.code() == NOT_CONFIGURED || e.code() == NO_SOURCE);
     }
 
     private void startApplier(long deadline) throws EngineException {
         try {
             tryRun(START_APPLIER, deadline);
-        } catch (SqlProblem e) {
-            if (!notAReplica(e)) {
-                throw failed("applying what was received", e);
+        } catch (MysqlException e) {
+            if (!isNotReplicaError(e)) {
+                throw failure("applying what was received", e);
             }
         }
     }
 
     @Override
-    void open(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException {
-        long deadline = System.nanoTime() + limit.toNanos();
-        if (promotion.acknowledgers() > 0 && !semiSync.source()) {
-            throw notLoaded("opening writes with acknowledgements");
+    void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        if (request.requiredAcks() > 0 && !plugins.sourceLoaded()) {
+            throw pluginMissing("opening writes with acknowledgements");
         }
-        Replication before = lastReplication();
-        if (!followed(before, promotion) || !hasApplied(promotion.upTo())) {
+        ReplicaStatus status = lastReplication();
+        if (!hasEnoughSyncReplicas(status, request) || !hasApplied(request.targetPosition())) {
             startLogAndAwaitApplied(
-                    followed(before, promotion) || commitsWait(before, deadline) ? NOTHING : NEW_BINARY_LOG,
-                    promotion.upTo(),
+                    hasEnoughSyncReplicas(status, request) || hasWaitingCommits(status, deadline)
+                            ? NO_OP
+                            : NEW_BINARY_LOG,
+                    request.targetPosition(),
                     deadline);
         }
-        if (promotion.acknowledgers() == 0
-                && semiSync.source()
-                && (before == null || before.semiSync().sourceSide())) {
-            runHeldUp("requiring no acknowledgement", NO_ACKNOWLEDGEMENT, deadline);
+        if (request.requiredAcks() == 0
+                && plugins.sourceLoaded()
+                && (status == null || status.semiSync().sourceEnabled())) {
+            runExpectingStall("requiring no acknowledgement", DISABLE_SEMI_SYNC, deadline);
         }
-        requirePermission(promotion, permitted, deadline);
+        requireLease(request, leaseValid, deadline);
         // Acknowledgements after catching up: its own applier would wait for some that never come. Before opening: no
         // commit may go through without. One statement sets its variables in their order, and none after one that
         // fails. A drained source has nothing more to send: clients needn't wait until the input is cut, 5 to 25 ms. It
         // goes with the opening, so that the agent's death leaves nobody open who acknowledges to another.
         run(
                 "opening writes",
-                (promotion.acknowledgers() > 0 ? requireSql(promotion.acknowledgers()) + ", " : "SET ")
+                (request.requiredAcks() > 0 ? requiredAcksSql(request.requiredAcks()) + ", " : "SET ")
                         + "GLOBAL super_read_only=0, GLOBAL read_only=0, GLOBAL offline_mode=0"
-                        + (receives(before) ? ";" + CUT_INPUT : ""),
+                        + (isReceiving(status) ? ";" + STOP_RECEIVER : ""),
                 deadline);
     }
 
@@ -482,11 +495,11 @@ public final class MysqlEngine extends SqlEngine {
      * True if commits still wait on a primary that was fenced. A new binary log would wait for them, and they wait for replicas that
      * can't attach until this server admits clients again.
      */
-    private boolean commitsWait(@Nullable Replication before, long deadline) throws EngineException {
-        return (before == null || before.source() == null)
-                && freshReplication("looking for commits that wait", deadline)
+    private boolean hasWaitingCommits(@Nullable ReplicaStatus status, long deadline) throws EngineException {
+        return (status == null || status.source() == null)
+                && queryReplication("looking for commits that wait", deadline)
                                 .semiSync()
-                                .waiting()
+                                .waitingCommits()
                         > 0;
     }
 
@@ -494,97 +507,97 @@ public final class MysqlEngine extends SqlEngine {
      * Starts a binary log and waits for the position, in one request. On a busy machine each separate request would cost another turn of
      * the server's and the agent's threads.
      */
-    private void startLogAndAwaitApplied(String startLog, String upTo, long deadline) throws EngineException {
-        if (upTo.isEmpty()) {
-            run("starting a binary log", startLog, deadline);
+    private void startLogAndAwaitApplied(String startLogSql, String target, long deadline) throws EngineException {
+        if (target.isEmpty()) {
+            run("starting a binary log", startLogSql, deadline);
             return;
         }
-        String aim = "applying everything up to " + upTo;
-        long began = System.nanoTime();
+        String operation = "applying everything up to " + target;
+        long startNanos = System.nanoTime();
         String missing = "";
-        Standstill standstill = new Standstill();
-        boolean looked = false;
+        ApplierStallDetector stallDetector = new ApplierStallDetector();
+        boolean polled = false;
         while (true) {
-            long left = (deadline - System.nanoTime()) / 1_000_000;
-            long step = Math.max(1, Math.min(WAIT_STEP_MILLIS, left));
-            List<Rows> answers = run(
-                    aim,
-                    (looked ? NOTHING : startLog)
-                            + ";SELECT GTID_SUBTRACT(" + quoted(upTo) + ", @@global.gtid_executed);"
-                            + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + quoted(upTo) + ", "
-                            + String.format(Locale.ROOT, "%.3f", step / 1000.0) + ")",
+            long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
+            long stepMillis = Math.max(1, Math.min(WAIT_STEP_MILLIS, remainingMillis));
+            List<QueryResult> results = run(
+                    operation,
+                    (polled ? NO_OP : startLogSql)
+                            + ";SELECT GTID_SUBTRACT(" + quote(target) + ", @@global.gtid_executed);"
+                            + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + quote(target) + ", "
+                            + String.format(Locale.ROOT, "%.3f", stepMillis / 1000.0) + ")",
                     deadline + WAIT_STEP_MILLIS * 1_000_000);
-            missing = looked ? missing : answers.get(1).text(0, 0);
-            if (answers.get(2).text(0, 0).equals("0")) {
+            missing = polled ? missing : results.get(1).text(0, 0);
+            if (results.get(2).text(0, 0).equals("0")) {
                 LOG.info(
                         "applied {} in {} ms",
                         missing.isEmpty() ? "everything before" : missing,
-                        (System.nanoTime() - began) / 1_000_000);
+                        (System.nanoTime() - startNanos) / 1_000_000);
                 return;
             }
-            Replication now = freshReplication(aim, deadline + WAIT_STEP_MILLIS * 1_000_000);
-            if (now.applierErrno() != 0) {
-                throw new EngineException(
-                        aim + ": error " + now.applierErrno() + ": " + ApplierError.essence(now.applierError()));
+            ReplicaStatus status = queryReplication(operation, deadline + WAIT_STEP_MILLIS * 1_000_000);
+            if (status.applierErrno() != 0) {
+                throw new EngineException(operation + ": error " + status.applierErrno() + ": "
+                        + ApplierErrorTracker.summarize(status.applierError()));
             }
-            if (!looked && now.semiSync().sourceSide()) {
+            if (!polled && status.semiSync().sourceEnabled()) {
                 // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
-                runHeldUp(aim, NO_ACKNOWLEDGEMENT, deadline);
+                runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
             }
-            if (!looked && now.source() != null) {
-                if (!now.applier()) {
+            if (!polled && status.source() != null) {
+                if (!status.applierRunning()) {
                     startApplier(deadline);
                 }
-                MysqlDelay.takeOff(this, now, deadline);
+                MysqlDelay.remove(this, status, deadline);
             }
-            looked = true;
+            polled = true;
             if (System.nanoTime() - deadline >= 0) {
-                throw new EngineException(aim + ": not reached in time");
+                throw new EngineException(operation + ": not reached in time");
             }
-            if (standstill.lasts(answers.get(1).text(0, 0), System.nanoTime())) {
-                cutSessions(deadline);
+            if (stallDetector.isStalled(results.get(1).text(0, 0), System.nanoTime())) {
+                disconnectReaders(deadline);
             }
         }
     }
 
-    private static String requireSql(int acknowledgers) {
-        return "SET GLOBAL rpl_semi_sync_source_wait_for_replica_count=" + acknowledgers
-                + ", GLOBAL rpl_semi_sync_source_timeout=" + LONGEST_TIMEOUT
+    private static String requiredAcksSql(int requiredAcks) {
+        return "SET GLOBAL rpl_semi_sync_source_wait_for_replica_count=" + requiredAcks
+                + ", GLOBAL rpl_semi_sync_source_timeout=" + MAX_ACK_TIMEOUT
                 + ", GLOBAL rpl_semi_sync_source_wait_no_replica=1"
                 + ", GLOBAL rpl_semi_sync_source_wait_point=AFTER_SYNC"
                 + ", GLOBAL rpl_semi_sync_source_enabled=1";
     }
 
     @Override
-    public void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException {
-        long deadline = System.nanoTime() + limit.toNanos();
-        String aim = "requiring " + acknowledgers + " acknowledgements";
-        expectAcknowledgers(aim, before, deadline);
-        if (acknowledgers > 0) {
-            if (!semiSync.source()) {
-                throw notLoaded(aim);
+    public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        String operation = "requiring " + requiredAcks + " acknowledgements";
+        verifyRequiredAcks(operation, expectedAcks, deadline);
+        if (requiredAcks > 0) {
+            if (!plugins.sourceLoaded()) {
+                throw pluginMissing(operation);
             }
-            run(aim, requireSql(acknowledgers), deadline);
-        } else if (semiSync.source()) {
-            runHeldUp(aim, NO_ACKNOWLEDGEMENT, deadline);
+            run(operation, requiredAcksSql(requiredAcks), deadline);
+        } else if (plugins.sourceLoaded()) {
+            runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
         }
-        acknowledgersSet();
+        onRequiredAcksSet();
     }
 
     @Override
-    public void settle(Duration limit) throws EngineException {
-        long deadline = System.nanoTime() + limit.toNanos();
-        String aim = "forgetting the old source";
-        Replication now = freshReplication(aim, deadline);
-        if (now.source() != null) {
-            stopReplication(aim, deadline);
-            run(aim, FORGET_SOURCE, deadline);
+    public void finishPromotion(Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        String operation = "forgetting the old source";
+        ReplicaStatus status = queryReplication(operation, deadline);
+        if (status.source() != null) {
+            stopReplication(operation, deadline);
+            run(operation, RESET_REPLICA, deadline);
         }
-        if (semiSync.replica() && now.semiSync().acknowledging()) {
-            run(aim, "SET GLOBAL rpl_semi_sync_replica_enabled=0", deadline);
+        if (plugins.replicaLoaded() && status.semiSync().replicaEnabled()) {
+            run(operation, "SET GLOBAL rpl_semi_sync_replica_enabled=0", deadline);
         }
-        disturbedOthers();
-        Events.enable(this, deadline);
+        scheduleChannelRestart();
+        EventScheduler.enable(this, deadline);
     }
 
     /**
@@ -592,123 +605,134 @@ public final class MysqlEngine extends SqlEngine {
      * it: the applier then keeps the rows locked and waits 60 s for the rest before it stops. Killing its workers rolls
      * the half back at once. Only for a server that has applied everything it needs.
      */
-    private void stopReplication(String aim, long deadline) throws EngineException {
+    private void stopReplication(String operation, long deadline) throws EngineException {
         try {
-            trySlow(STOP, Math.min(deadline, System.nanoTime() + STOP_NANOS));
+            tryRunSlow(STOP_REPLICA, Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS));
             return;
-        } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.NO_ANSWER) {
-                throw failed(aim, e);
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.NO_ANSWER) {
+                throw failure(operation, e);
             }
         }
         ServerProcess server = server();
-        List<Rows> workers = ask(
+        List<QueryResult> workers = queryOrNull(
                 "looking for the applier's threads",
                 server,
                 "SELECT t.PROCESSLIST_ID FROM performance_schema.replication_applier_status_by_worker w"
                         + " JOIN performance_schema.threads t USING (THREAD_ID) WHERE w.CHANNEL_NAME=''",
-                System.nanoTime() + STOP_NANOS);
+                System.nanoTime() + STOP_TIMEOUT_NANOS);
         int killed = 0;
         if (workers != null) {
             for (int i = 0; i < workers.get(0).size(); i++) {
                 String kill = "KILL " + workers.get(0).text(i, 0);
-                killed += ask("ending a thread of the applier", server, kill, System.nanoTime() + STOP_NANOS) == null
+                killed += queryOrNull(
+                                        "ending a thread of the applier",
+                                        server,
+                                        kill,
+                                        System.nanoTime() + STOP_TIMEOUT_NANOS)
+                                == null
                         ? 0
                         : 1;
             }
         }
         LOG.warn("the applier held half a transaction of the old source; {} of its threads killed", killed);
         try {
-            trySlow(STOP, deadline);
-        } catch (SqlProblem e) {
+            tryRunSlow(STOP_REPLICA, deadline);
+        } catch (MysqlException e) {
             throw killed > 0
-                    ? failed(aim, e)
+                    ? failure(operation, e)
                     : new EngineException(
-                            aim + ": the applier waits a minute for the rest of a transaction that its source began to"
+                            operation
+                                    + ": the applier waits a minute for the rest of a transaction that its source began to"
                                     + " send before it died, and keeps its rows locked: the agent's account needs: "
-                                    + grant(),
+                                    + grantSql(),
                             e);
         }
     }
 
-    private EngineException notLoaded(String aim) {
-        return new EngineException(aim + ": the plugin isn't loaded: " + semiSync.load());
+    private EngineException pluginMissing(String operation) {
+        return new EngineException(operation + ": the plugin isn't loaded: " + plugins.installSql());
     }
 
     @Override
-    public void follow(Following following, Duration limit) throws EngineException {
-        long deadline = System.nanoTime() + limit.toNanos();
-        String aim = "following " + following.source();
-        requireWhole(aim);
-        if (following.acknowledges() && !semiSync.replica()) {
-            throw notLoaded(aim + " with acknowledgements");
+    public void follow(FollowRequest request, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        String operation = "following " + request.source();
+        requireCompleteData(operation);
+        if (request.sendsAcks() && !plugins.replicaLoaded()) {
+            throw pluginMissing(operation + " with acknowledgements");
         }
-        awaitEarlierStatement(aim, deadline);
-        Replication now = refuseWrites(aim, deadline);
-        String flag = semiSync.replica() && now.semiSync().acknowledging() != following.acknowledges()
-                ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (following.acknowledges() ? 1 : 0) + ";"
+        awaitPendingStatement(operation, deadline);
+        ReplicaStatus status = setReadOnly(operation, deadline);
+        String semiSyncSql = plugins.replicaLoaded() && status.semiSync().replicaEnabled() != request.sendsAcks()
+                ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
-        boolean configured = following.source().equals(now.source()) && triesEachSecond(aim, deadline);
-        if (now.input() == Replication.Input.TRYING && !(configured && flag.isEmpty())) {
+        boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
+        if (status.receiver() == ReplicaStatus.ReceiverState.TRYING && !(configured && semiSyncSql.isEmpty())) {
             // A request of its own: in a longer one, the reset could hit the connection to the new source.
             try {
-                cutInput(CUT_INPUT, deadline);
-            } catch (SqlProblem e) {
-                throw failed(aim, e);
+                stopReceiver(STOP_RECEIVER, deadline);
+            } catch (MysqlException e) {
+                throw failure(operation, e);
             }
         }
         if (configured) {
-            String start = flag.isEmpty()
-                    ? now.input() == Replication.Input.STOPPED || !now.applier() ? START + ";" : ""
-                    : flag + CUT_INPUT + ";" + START + ";";
-            run(aim, start + ALLOW_READS, deadline);
+            String startSql = semiSyncSql.isEmpty()
+                    ? status.receiver() == ReplicaStatus.ReceiverState.STOPPED || !status.applierRunning()
+                            ? START_REPLICA + ";"
+                            : ""
+                    : semiSyncSql + STOP_RECEIVER + ";" + START_REPLICA + ";";
+            run(operation, startSql + ALLOW_READS, deadline);
         } else {
-            repoint(following.source(), now, flag, aim, deadline);
+            repoint(request.source(), status, semiSyncSql, operation, deadline);
         }
-        if (!flag.isEmpty()) {
-            disturbedOthers();
+        if (!semiSyncSql.isEmpty()) {
+            scheduleChannelRestart();
         }
-        if (now.semiSync().sourceSide()) {
+        if (status.semiSync().sourceEnabled()) {
             // Last: it takes a second. Nobody waits any more for whom it would be a false yes: read-only is on.
-            runHeldUp(aim, NO_ACKNOWLEDGEMENT, deadline);
+            runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
         }
     }
 
     /** True if the channel retries its source every second. A channel that an operator set up mostly doesn't. */
-    private boolean triesEachSecond(String aim, long deadline) throws EngineException {
-        Rows channel = run(aim, RETRIES, deadline).get(0);
+    private boolean retriesEverySecond(String operation, long deadline) throws EngineException {
+        QueryResult channel = run(operation, RETRY_SETTINGS_SQL, deadline).get(0);
         return !channel.isEmpty()
                 && channel.number(0, "CONNECTION_RETRY_INTERVAL", 0) == 1
-                && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= LEAST_RETRIES;
+                && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES;
     }
 
     // Surplus and rebuilding.
 
     @Override
-    SurplusFile.@Nullable Contents surplus(String primaryPosition, Probe probe, Replication now, long deadline)
-            throws EngineException {
-        String aim = "saving the surplus transactions ";
-        GtidSet surplus = ((GtidSet) now.received()).minus(PositionKind.MYSQL_GTID.parse(primaryPosition));
-        if (surplus.isEmpty()) {
+    ErrantTransactionExporter.@Nullable Selection errantTransactions(
+            String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
+        String operation = "saving the surplus transactions ";
+        MysqlGtidSet errant = ((MysqlGtidSet) status.received()).minus(PositionKind.MYSQL_GTID.parse(primaryPosition));
+        if (errant.isEmpty()) {
             return null;
         }
-        GtidSet unapplied = surplus.minus(probe.applied());
+        MysqlGtidSet unapplied = errant.minus(probe.applied());
         if (!unapplied.isEmpty()) {
-            throw new EngineException(aim + surplus + ": " + unapplied + unapplied(now, "STOP REPLICA; RESET REPLICA"));
+            throw new EngineException(
+                    operation + errant + ": " + unapplied + unappliedMessage(status, "STOP REPLICA; RESET REPLICA"));
         }
-        Rows purged =
-                run(aim + surplus, "SELECT @@global.gtid_purged", deadline).get(0);
-        GtidSet left = surplus.minus(PositionKind.MYSQL_GTID.parse(purged.text(0, 0)));
-        if (!left.equals(surplus)) {
-            throw new EngineException(aim + surplus + ": " + surplus.minus(left)
+        QueryResult purged =
+                run(operation + errant, "SELECT @@global.gtid_purged", deadline).get(0);
+        MysqlGtidSet retained = errant.minus(PositionKind.MYSQL_GTID.parse(purged.text(0, 0)));
+        if (!retained.equals(errant)) {
+            throw new EngineException(operation + errant + ": " + errant.minus(retained)
                     + " aren't in the binary logs any more: they were purged");
         }
-        return new MysqlSurplus(surplus);
+        return new MysqlErrantTransactions(errant);
     }
 
     @Override
-    boolean showsCertificate(Line line, ServerProcess server, long deadline) throws SqlProblem {
-        Rows channel = line.run(
+    boolean usesClientCertificate(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        QueryResult channel = connection
+                .run(
                         server,
                         "SELECT SSL_CERTIFICATE FROM performance_schema.replication_connection_configuration WHERE"
                                 + " CHANNEL_NAME=''",
@@ -718,46 +742,46 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(Endpoint donor, Progress progress, long deadline) throws EngineException {
+    void replaceData(HostPort donor, ProgressListener progress, long deadline) throws EngineException {
         new MysqlClone(this, donor, progress, deadline).run();
     }
 
     /** Stops following for good. Only for a server whose data is about to be replaced. */
-    void stopFollowing(String aim, long deadline) throws EngineException {
+    void stopReplicationIfAny(String operation, long deadline) throws EngineException {
         try {
-            stopReplication(aim, deadline);
+            stopReplication(operation, deadline);
         } catch (EngineException e) {
-            if (!(e.getCause() instanceof SqlProblem problem) || !notAReplica(problem)) {
+            if (!(e.getCause() instanceof MysqlException cause) || !isNotReplicaError(cause)) {
                 throw e;
             }
         }
     }
 
     /** Forgets the donor's sources on all channels: their settings came with the donor's data. */
-    static void forget(Session session, long deadline) throws SqlProblem {
+    static void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException {
         MysqlChannels dialect = new MysqlChannels();
-        for (OtherChannels.Channel channel :
-                dialect.channels(session.run(dialect.listSql(), deadline).get(0))) {
-            String name = quoted(channel.name());
+        for (UnmanagedChannels.Channel channel :
+                dialect.parseChannels(session.run(dialect.listSql(), deadline).get(0))) {
+            String name = quote(channel.name());
             session.run("STOP REPLICA FOR CHANNEL " + name + "; RESET REPLICA ALL FOR CHANNEL " + name, deadline);
         }
         try {
-            session.run(STOP, deadline);
-        } catch (SqlProblem e) {
-            if (!notAReplica(e)) {
+            session.run(STOP_REPLICA, deadline);
+        } catch (MysqlException e) {
+            if (!isNotReplicaError(e)) {
                 throw e;
             }
         }
-        session.run(FORGET_SOURCE, deadline);
+        session.run(RESET_REPLICA, deadline);
     }
 
     /** Makes the server refuse writes, then probes its replication. */
-    private Replication refuseWrites(String aim, long deadline) throws EngineException {
+    private ReplicaStatus setReadOnly(String operation, long deadline) throws EngineException {
         try {
-            return fresh(tryRun(READ_ONLY + ";" + lookSql(), deadline), 1);
-        } catch (SqlProblem e) {
-            killIfStranded(e);
-            throw failed(aim + ": refusing writes", e);
+            return updateReplication(tryRun(READ_ONLY + ";" + fullProbeSql(), deadline), 1);
+        } catch (MysqlException e) {
+            killIfCommitsStuck(e);
+            throw failure(operation + ": refusing writes", e);
         }
     }
 
@@ -765,18 +789,20 @@ public final class MysqlEngine extends SqlEngine {
      * Kills a server that unacknowledged commits keep from becoming read-only. Its clients must be cut already: otherwise the cause may
      * be a client's long statement.
      */
-    private void killIfStranded(SqlProblem e) throws EngineException {
+    private void killIfCommitsStuck(MysqlException e) throws EngineException {
         ServerProcess server = server();
-        Replication now = lastReplication();
-        if (e.code() != LOCK_WAIT_TIMEOUT || now == null || !now.semiSync().sourceSide()) {
+        ReplicaStatus status = lastReplication();
+        if (e.code() != LOCK_WAIT_TIMEOUT
+                || status == null
+                || !status.semiSync().sourceEnabled()) {
             return;
         }
-        List<Rows> fenced = ask(
+        List<QueryResult> offlineMode = queryOrNull(
                 "looking whether clients are cut",
                 server,
                 "SELECT @@global.offline_mode",
-                System.nanoTime() + CUT_NANOS);
-        if (fenced != null && fenced.get(0).text(0, 0).equals("1")) {
+                System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
+        if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
             kill(
                     server,
                     "its clients are gone and commits that nobody will acknowledge keep it from being read-only; it must"
@@ -784,37 +810,38 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    private void repoint(Endpoint source, Replication now, String flag, String aim, long deadline)
+    private void repoint(HostPort source, ReplicaStatus status, String semiSyncSql, String operation, long deadline)
             throws EngineException {
         // The account, too: with that of the settings the agents have tried beforehand whether they can log in there.
-        String place = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + quoted(source.host()) + ", SOURCE_PORT="
+        String changeSourceSql = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + quote(source.host()) + ", SOURCE_PORT="
                 + source.port() + ", SOURCE_USER="
-                + quoted(settings().replication().user()) + ", SOURCE_PASSWORD="
-                + quoted(settings().replication().password()) + ", " + PATIENCE
-                + settings().replicationTls().always("SOURCE");
-        if (now.source() != null) {
+                + quote(settings().replication().user()) + ", SOURCE_PASSWORD="
+                + quote(settings().replication().password()) + ", " + RETRY_OPTIONS
+                + settings().replicationTls().sourceOptions("SOURCE");
+        if (status.source() != null) {
             // While the applier runs, the relay log with what isn't applied yet survives the change.
-            String applier = now.applier() ? "" : START_APPLIER + ";";
+            String startApplierSql = status.applierRunning() ? "" : START_APPLIER + ";";
             try {
-                tryRunPastReaders(
-                        new ResumableQuery(CUT_INPUT + ";" + applier + flag + place + OWN_CHANNEL + ";" + START + ";"
-                                + ALLOW_READS),
+                tryRunEvictingReaders(
+                        new ResumableQuery(STOP_RECEIVER + ";" + startApplierSql + semiSyncSql + changeSourceSql
+                                + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS),
                         deadline);
                 return;
-            } catch (SqlProblem e) {
-                boolean other = e.code() == STOP_APPLIER_FIRST || e.code() == STOP_REPLICA_FIRST || notAReplica(e);
-                if (e.kind() != SqlProblem.Kind.REFUSED || !other) {
-                    throw failed(aim, e);
+            } catch (MysqlException e) {
+                boolean needsFullStop =
+                        e.code() == STOP_APPLIER_FIRST || e.code() == STOP_REPLICA_FIRST || isNotReplicaError(e);
+                if (e.kind() != MysqlException.Kind.REFUSED || !needsFullStop) {
+                    throw failure(operation, e);
                 }
-                LOG.warn("{}: {}: stopping the applier as well", aim, e.getMessage());
+                LOG.warn("{}: {}: stopping the applier as well", operation, e.getMessage());
             }
         }
-        stopReplication(aim, deadline);
+        stopReplication(operation, deadline);
         run(
-                aim,
-                flag + place + settings().replicationTls().anew("SOURCE")
+                operation,
+                semiSyncSql + changeSourceSql + settings().replicationTls().newChannelOptions("SOURCE")
                         + ", SOURCE_AUTO_POSITION=1, REQUIRE_ROW_FORMAT=1, GTID_ONLY=1, GET_SOURCE_PUBLIC_KEY=1"
-                        + OWN_CHANNEL + ";" + START + ";" + ALLOW_READS,
+                        + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS,
                 deadline);
     }
 }

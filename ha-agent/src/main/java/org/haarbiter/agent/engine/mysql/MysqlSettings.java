@@ -2,13 +2,13 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.nio.file.Path;
 import org.haarbiter.agent.engine.Engine;
-import org.haarbiter.agent.engine.setup.EngineSettings;
-import org.haarbiter.agent.engine.setup.ServerLimits;
-import org.haarbiter.agent.engine.setup.Surroundings;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.Section;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.agent.engine.EngineContext;
+import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.agent.engine.ServerTimeouts;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,20 +21,20 @@ import org.jspecify.annotations.Nullable;
  * @param credentialsFile the file that holds user and password, for messages only
  * @param replication the account that replicas log in with at their source
  * @param replicationTls how replicas connect to their source
- * @param limits how long the agent is patient with the server
+ * @param timeouts how long the agent is patient with the server
  * @param rebuild how the server's data can be replaced
  * @param manageEvents true if the operator wants the agent to enable replicated events on a new primary, and on MariaDB to run the
  *     primary's event scheduler
  */
 public record MysqlSettings(
         Path socket,
-        Endpoint address,
+        HostPort address,
         Path dataDirectory,
         Credentials agent,
         String credentialsFile,
         Credentials replication,
         ReplicationTls replicationTls,
-        ServerLimits limits,
+        ServerTimeouts timeouts,
         RebuildSettings rebuild,
         boolean manageEvents) {
 
@@ -55,52 +55,55 @@ public record MysqlSettings(
     }
 
     /** Reads the section {@code server}, and notes each mistake there. */
-    public static MysqlSettings read(Section section, Surroundings around) {
+    public static MysqlSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
         Credentials agent = Credentials.read(section, "credentials-file", agentFile);
         Credentials replication =
                 Credentials.read(section, "replication-credentials-file", section.path("replication-credentials-file"));
         return new MysqlSettings(
                 section.path("socket"),
-                around.address(),
+                context.address(),
                 section.path("data-directory"),
                 agent,
                 agentFile.toString(),
                 replication,
                 replicationTls(section),
-                ServerLimits.read(section, around.timing()),
-                rebuild(section, around.stateDirectory(), around.tls()),
+                ServerTimeouts.read(section, context.timing()),
+                rebuild(section, context.stateDirectory(), context.tls()),
                 section.flag("manage-events", false));
     }
 
-    private static RebuildSettings rebuild(Section section, Path stateDirectory, @Nullable TlsSettings tls) {
-        String stop = section.has("stop-command") ? section.string("stop-command") : null;
-        String start = section.has("start-command") ? section.string("start-command") : null;
+    private static RebuildSettings rebuild(SettingsSection section, Path stateDirectory, @Nullable TlsSettings tls) {
+        String stopCommand = section.has("stop-command") ? section.string("stop-command") : null;
+        String startCommand = section.has("start-command") ? section.string("start-command") : null;
         section.check(
-                stop == null || start != null,
+                stopCommand == null || startCommand != null,
                 "stop-command",
-                String.valueOf(stop),
+                String.valueOf(stopCommand),
                 "must be given together with start-command: a server that is stopped must be started again");
         return new RebuildSettings(
                 stateDirectory,
                 section.has("tools-directory") ? section.path("tools-directory") : null,
-                stop,
-                start,
+                stopCommand,
+                startCommand,
                 section.intAt("copy-port", 0, 1, 65_535),
                 tls);
     }
 
-    private static ReplicationTls replicationTls(Section section) {
+    private static ReplicationTls replicationTls(SettingsSection section) {
         ReplicationTls.Mode mode = section.oneOf(
                 "replication-tls",
                 section.has("replication-ca-file") ? ReplicationTls.Mode.VERIFIED : ReplicationTls.Mode.SERVER_DEFAULT);
         boolean verified = mode == ReplicationTls.Mode.VERIFIED;
         // The server reads it, which may see another root directory than the agent: no path of this file's.
         String file = section.string("replication-ca-file", "");
-        boolean fits = verified != file.isEmpty();
+        boolean consistent = verified != file.isEmpty();
         section.check(
-                fits, "replication-ca-file", file, "must be given with replication-tls: verified, and only with it");
-        return fits ? new ReplicationTls(mode, verified ? file : null) : ReplicationTls.NONE;
+                consistent,
+                "replication-ca-file",
+                file,
+                "must be given with replication-tls: verified, and only with it");
+        return consistent ? new ReplicationTls(mode, verified ? file : null) : ReplicationTls.NONE;
     }
 
     /** A description without the passwords. */

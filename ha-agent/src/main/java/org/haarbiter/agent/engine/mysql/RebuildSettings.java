@@ -1,7 +1,7 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.nio.file.Path;
-import org.haarbiter.link.TlsSettings;
+import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param toolsDirectory where the server's programs are looked for before PATH; null for PATH alone
  * @param stopCommand a shell command that stops the server and keeps it stopped; null if there is none
  * @param startCommand a shell command that starts the server; null if there is none
- * @param copyPort the port at which the agents of MariaDB servers hand out copies, each at its server's host; 0 for none
+ * @param backupPort the port at which the agents of MariaDB servers hand out copies, each at its server's host; 0 for none
  * @param tls the TLS settings for these copies; null for plain connections
  */
 public record RebuildSettings(
@@ -19,5 +19,5 @@ public record RebuildSettings(
         @Nullable Path toolsDirectory,
         @Nullable String stopCommand,
         @Nullable String startCommand,
-        int copyPort,
+        int backupPort,
         @Nullable TlsSettings tls) {}

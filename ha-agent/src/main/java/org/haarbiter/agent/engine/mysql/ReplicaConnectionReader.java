@@ -3,8 +3,8 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.words.ReplicaConnections;
-import org.haarbiter.words.ReplicaConnections.Connection;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ReplicaConnections.Connection;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,14 +18,14 @@ final class ReplicaConnectionReader {
     private static final long MAX_INTERVAL_NANOS = 5_000_000_000L;
 
     /** A MySQL client asks for semi-sync and gives its UUID in user variables, whether or not it registers as a replica. */
-    private static final String MYSQL = "SELECT t.PROCESSLIST_HOST, " + userVariable("'replica_uuid','slave_uuid'")
+    private static final String MYSQL_SQL = "SELECT t.PROCESSLIST_HOST, " + userVariable("'replica_uuid','slave_uuid'")
             + ", " + userVariable("'rpl_semi_sync_replica','rpl_semi_sync_slave'")
             + " FROM performance_schema.threads t WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%'";
 
     private static final String MARIADB_COUNT = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_clients'";
 
     /** The count is read on both sides of the list, so that a member that comes or goes meanwhile is never counted but not listed. */
-    private static final String MARIADB = MARIADB_COUNT + ";SHOW SLAVE HOSTS;" + MARIADB_COUNT;
+    private static final String MARIADB_SQL = MARIADB_COUNT + ";SHOW SLAVE HOSTS;" + MARIADB_COUNT;
 
     private static final String MARIADB_DUMP_THREADS =
             "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'";
@@ -38,7 +38,7 @@ final class ReplicaConnectionReader {
     private volatile ReplicaConnections last = ReplicaConnections.UNKNOWN;
     private String instance = "";
     private int clients;
-    private @Nullable SqlProblem rejection;
+    private @Nullable MysqlException lastError;
     private long intervalNanos;
     private long dueNanos;
 
@@ -60,15 +60,16 @@ final class ReplicaConnectionReader {
      * Reads the connections if that is due.
      *
      * @param semiSyncClients the server's count in this probe; -1 without the plugin
-     * @throws SqlProblem if the server does not respond; for its errors see {@link #rejection}
+     * @throws MysqlException if the server does not respond; for its errors see {@link #lastError}
      */
-    void refresh(Line line, ServerProcess server, int semiSyncClients, long deadline) throws SqlProblem {
+    void refresh(ReconnectingMysqlConnection connection, ServerProcess server, int semiSyncClients, long deadline)
+            throws MysqlException {
         if (semiSyncClients != clients || !server.instance().equals(instance)) {
             instance = server.instance();
             clients = semiSyncClients;
             last = clients > 0 ? ReplicaConnections.UNKNOWN : ReplicaConnections.NONE;
             unregistered.clear();
-            rejection = null;
+            lastError = null;
             intervalNanos = FIRST_INTERVAL_NANOS;
             dueNanos = System.nanoTime();
         }
@@ -77,14 +78,14 @@ final class ReplicaConnectionReader {
         }
         try {
             last = mariadb
-                    ? readMariadb(line, server, deadline)
-                    : ofMysqlThreads(line.run(server, MYSQL, deadline).get(0), clients);
-            rejection = null;
-        } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.REFUSED) {
+                    ? readMariadb(connection, server, deadline)
+                    : ofMysqlThreads(connection.run(server, MYSQL_SQL, deadline).get(0), clients);
+            lastError = null;
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REFUSED) {
                 throw e;
             }
-            rejection = e;
+            lastError = e;
         } finally {
             // Also after a timeout, or a slow query would delay every probe.
             dueNanos = System.nanoTime() + intervalNanos;
@@ -94,16 +95,16 @@ final class ReplicaConnectionReader {
 
     /** The server's error if it rejected the last query; otherwise null. */
     @Nullable
-    SqlProblem rejection() {
-        return rejection;
+    MysqlException lastError() {
+        return lastError;
     }
 
     /**
-     * Parses the result of {@link #MYSQL}.
+     * Parses the result of {@link #MYSQL_SQL}.
      *
      * @param semiSyncClients the server's own count
      */
-    static ReplicaConnections ofMysqlThreads(Rows threads, int semiSyncClients) {
+    static ReplicaConnections ofMysqlThreads(QueryResult threads, int semiSyncClients) {
         List<Connection> connections = new ArrayList<>();
         for (int i = 0; i < threads.size(); i++) {
             String semiSync = threads.text(i, 2);
@@ -115,16 +116,17 @@ final class ReplicaConnectionReader {
     }
 
     /** A server hides connections without an error if performance_schema is off (MySQL), or the agent lacks PROCESS (MariaDB). */
-    private static ReplicaConnections ifComplete(int acknowledging, List<Connection> connections) {
-        return connections.size() < acknowledging
+    private static ReplicaConnections ifComplete(int syncReplicas, List<Connection> connections) {
+        return connections.size() < syncReplicas
                 ? ReplicaConnections.UNKNOWN
-                : ReplicaConnections.of(acknowledging, connections);
+                : ReplicaConnections.of(syncReplicas, connections);
     }
 
-    private ReplicaConnections readMariadb(Line line, ServerProcess server, long deadline) throws SqlProblem {
-        List<Rows> results = line.run(server, MARIADB, deadline);
-        Rows registered = results.get(1);
-        long acknowledging = Math.min(
+    private ReplicaConnections readMariadb(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        List<QueryResult> results = connection.run(server, MARIADB_SQL, deadline);
+        QueryResult registered = results.get(1);
+        long syncReplicas = Math.min(
                 results.get(0).number("Rpl_semi_sync_master_clients", 0),
                 results.get(2).number("Rpl_semi_sync_master_clients", 0));
         List<Connection> connections = new ArrayList<>();
@@ -134,8 +136,9 @@ final class ReplicaConnectionReader {
         }
         // The process list is slow, so it is read only if an unregistered client must exist, and once after each
         // change.
-        if (acknowledging > registered.size() || intervalNanos == PROCESS_LIST_INTERVAL_NANOS) {
-            Rows threads = line.run(server, MARIADB_DUMP_THREADS, deadline).get(0);
+        if (syncReplicas > registered.size() || intervalNanos == PROCESS_LIST_INTERVAL_NANOS) {
+            QueryResult threads =
+                    connection.run(server, MARIADB_DUMP_THREADS, deadline).get(0);
             unregistered.clear();
             for (int i = 0; i < threads.size(); i++) {
                 unregistered.add(threads.text(i, 0).replaceFirst(":\\d+$", ""));
@@ -146,6 +149,6 @@ final class ReplicaConnectionReader {
             }
         }
         unregistered.forEach(host -> connections.add(new Connection("", host)));
-        return ifComplete((int) acknowledging, connections);
+        return ifComplete((int) syncReplicas, connections);
     }
 }

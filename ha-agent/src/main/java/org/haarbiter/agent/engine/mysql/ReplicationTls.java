@@ -40,15 +40,15 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
     }
 
     /** The options of CHANGE REPLICATION SOURCE or CHANGE MASTER to go with each new source, with a leading comma; empty for none. */
-    String always(String prefix) {
+    String sourceOptions(String prefix) {
         return mode == Mode.VERIFIED
                 ? ", " + prefix + "_SSL=1, " + prefix + "_SSL_VERIFY_SERVER_CERT=1, " + prefix + "_SSL_CA="
-                        + SqlEngine.quoted(String.valueOf(caFile))
+                        + SqlEngine.quote(String.valueOf(caFile))
                 : "";
     }
 
     /** The additional options for a connection that didn't exist before. */
-    String anew(String prefix) {
+    String newChannelOptions(String prefix) {
         return mode == Mode.DISABLED ? ", " + prefix + "_SSL=0" : "";
     }
 }

@@ -2,9 +2,9 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
 import java.util.stream.Collectors;
-import org.haarbiter.words.DomainGtids;
-import org.haarbiter.words.GtidSet;
-import org.haarbiter.words.PositionKind;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param format the engine's way to print and recognize transactions; its own selection is not used
  */
-record ResetLogTransactions(SurplusFile.Contents format, List<String> options, String key)
-        implements SurplusFile.Contents {
+record ResetLogTransactions(ErrantTransactionExporter.Selection format, List<String> options, String key)
+        implements ErrantTransactionExporter.Selection {
     /**
      * Selects all transactions of a MySQL or MariaDB server's logs.
      *
@@ -23,11 +23,13 @@ record ResetLogTransactions(SurplusFile.Contents format, List<String> options, S
         String key = "all from the reset of its binary log until " + lastWrite;
         if (kind == PositionKind.MYSQL_GTID) {
             return new ResetLogTransactions(
-                    new MysqlSurplus((GtidSet) kind.parse("")), List.of("--no-defaults", "-vv"), key);
+                    new MysqlErrantTransactions((MysqlGtidSet) kind.parse("")), List.of("--no-defaults", "-vv"), key);
         }
-        DomainGtids none = (DomainGtids) kind.parse("");
+        MariadbGtidSet empty = (MariadbGtidSet) kind.parse("");
         return new ResetLogTransactions(
-                new MariadbSurplus(none, none, none), List.of("--no-defaults", "-vv", "--gtid-strict-mode=0"), key);
+                new MariadbErrantTransactions(empty, empty, empty),
+                List.of("--no-defaults", "-vv", "--gtid-strict-mode=0"),
+                key);
     }
 
     @Override
@@ -36,18 +38,18 @@ record ResetLogTransactions(SurplusFile.Contents format, List<String> options, S
     }
 
     @Override
-    public @Nullable String before(List<String> lines) {
+    public @Nullable String previousGtids(List<String> lines) {
         return null;
     }
 
     @Override
-    public boolean noneIn(String before) {
+    public boolean isDisjointFrom(String previousGtids) {
         return false;
     }
 
     @Override
-    public @Nullable String gtid(String line) {
-        return format.gtid(line);
+    public @Nullable String parseGtid(String line) {
+        return format.parseGtid(line);
     }
 
     @Override
@@ -56,9 +58,9 @@ record ResetLogTransactions(SurplusFile.Contents format, List<String> options, S
     }
 
     @Override
-    public String positions(SurplusFile.Found found) {
-        return found.first().entrySet().stream()
-                .map(first -> first.getValue() + ".." + found.last().get(first.getKey()))
+    public String verifiedPositions(ErrantTransactionExporter.Summary summary) {
+        return summary.first().entrySet().stream()
+                .map(first -> first.getValue() + ".." + summary.last().get(first.getKey()))
                 .collect(Collectors.joining(",", "written after the log reset: ", ""));
     }
 }

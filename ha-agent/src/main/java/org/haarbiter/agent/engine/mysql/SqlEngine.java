@@ -15,39 +15,39 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.DeathListener;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Patience;
-import org.haarbiter.agent.engine.Progress;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.agent.engine.Surplus;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.disk.DiskCanary;
-import org.haarbiter.agent.engine.disk.OtherDisks;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
-import org.haarbiter.agent.engine.probe.Question;
-import org.haarbiter.agent.engine.probe.TurnedAway;
-import org.haarbiter.agent.engine.probe.Unanswered;
-import org.haarbiter.agent.engine.probe.Watched;
+import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
+import org.haarbiter.agent.engine.probe.ProbeException;
+import org.haarbiter.agent.engine.probe.RejectedConnections;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.process.ConnectionReset;
-import org.haarbiter.agent.process.DeathWatch;
+import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.agent.process.WatchedProcess;
-import org.haarbiter.words.Acknowledgements;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Fitness;
-import org.haarbiter.words.Position;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ReplicaConnections;
-import org.haarbiter.words.ReplicationStatus;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.ServerStatus;
-import org.haarbiter.words.Setup;
-import org.haarbiter.words.Unreached;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,67 +64,67 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
 
     private static final int TOO_MANY_CONNECTIONS = 1040;
-    private static final int TOO_MANY_CONNECTIONS_OF_USER = 1203;
-    static final int NO_PRIVILEGE = 1227;
+    private static final int TOO_MANY_USER_CONNECTIONS = 1203;
+    static final int MISSING_PRIVILEGE = 1227;
 
     /** The errors for a missing privilege: on a database, a table, a column, a procedure, and in general. */
-    private static final Set<Integer> NO_PRIVILEGES = Set.of(1044, 1142, 1143, 1370, NO_PRIVILEGE);
+    private static final Set<Integer> PRIVILEGE_ERRORS = Set.of(1044, 1142, 1143, 1370, MISSING_PRIVILEGE);
 
     static final int LOCK_WAIT_TIMEOUT = 1205;
-    private static final long KILL_QUERY_NANOS = 100_000_000;
+    private static final long KILL_QUERY_TIMEOUT_NANOS = 100_000_000;
 
-    private static final long FENCE_LOGIN_NANOS = 100_000_000;
-    private static final long ASK_AGAIN_NANOS = 5_000_000;
+    private static final long FENCE_LOGIN_TIMEOUT_NANOS = 100_000_000;
+    private static final long RETRY_DELAY_NANOS = 5_000_000;
 
     /** The interval at which a fence checks whether patience is left. */
-    private static final long PATIENT_NANOS = 50_000_000;
+    private static final long GRACE_POLL_NANOS = 50_000_000;
 
-    private static final long KEEP_NANOS = 5_000_000_000L;
-    private static final long KEEP_LIMIT_NANOS = 50_000_000;
-    private static final long CHECK_LIMIT_NANOS = 5_000_000_000L;
-    private static final long CHECK_NANOS = 60_000_000_000L;
-    private static final long JUDGE_NANOS = 1_000_000_000;
+    private static final long HOUSEKEEPING_INTERVAL_NANOS = 5_000_000_000L;
+    private static final long KEEPALIVE_TIMEOUT_NANOS = 50_000_000;
+    private static final long SLOW_CHECK_TIMEOUT_NANOS = 5_000_000_000L;
+    private static final long SLOW_CHECK_INTERVAL_NANOS = 60_000_000_000L;
+    private static final long FREQUENT_CHECK_TIMEOUT_NANOS = 1_000_000_000;
 
-    private static final long SCAN_NANOS = 50_000_000;
-    private static final long HELD_UP_MILLIS = 1_500;
+    private static final long SCAN_INTERVAL_NANOS = 50_000_000;
+    private static final long EXPECTED_STALL_MILLIS = 1_500;
 
     private final MysqlSettings settings;
     private final SqlProcessLocator locator;
-    private final DeathWatch watch;
-    private final ConnectionReset reset;
+    private final ExitHandler exitHandler;
+    private final ConnectionReset connectionReset;
     private final DiskCanary canary;
-    private final OtherDisks disks;
+    private final SecondaryDiskMonitor diskMonitor;
     private final RebuildMarker marker;
-    private final Tools tools;
+    private final ExternalTools tools;
 
     /** A rebuild is under way in this process. */
-    private final AtomicBoolean replacing = new AtomicBoolean();
+    private final AtomicBoolean rebuilding = new AtomicBoolean();
 
-    private final ReplicationClock clock = new ReplicationClock();
-    private final Line status;
-    private final Line command;
-    private final Line slow;
-    private final Line judging;
-    private final Line fenceFirst;
-    private final Line fenceSecond;
-    private final Thread keeper;
-    private final Asking asking = new Asking();
-    private final Watched<ServerProcess> watched;
+    private final LagEstimator lagEstimator = new LagEstimator();
+    private final ReconnectingMysqlConnection statusConnection;
+    private final ReconnectingMysqlConnection commandConnection;
+    private final ReconnectingMysqlConnection slowConnection;
+    private final ReconnectingMysqlConnection checkConnection;
+    private final ReconnectingMysqlConnection firstFenceConnection;
+    private final ReconnectingMysqlConnection secondFenceConnection;
+    private final Thread housekeeper;
+    private final SqlProbe serverProbe = new SqlProbe();
+    private final ServerMonitor<ServerProcess> monitor;
     private volatile boolean closed;
-    private volatile boolean answering;
+    private volatile boolean responsive;
     private volatile boolean adopted;
 
-    final SwitchedOff switchedOff = new SwitchedOff();
+    final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
 
-    private final OtherChannels others;
+    private final UnmanagedChannels unmanagedChannels;
 
     /** Commands under way that keep the server from answering others. */
-    private final AtomicInteger heldUp = new AtomicInteger();
+    private final AtomicInteger stallingCommands = new AtomicInteger();
 
     /** The newest replication state, which commands use too; null until this process has reported one. */
-    private volatile @Nullable Replication replication;
+    private volatile @Nullable ReplicaStatus lastStatus;
 
-    private final ReplicaConnectionReader replicas = new ReplicaConnectionReader(this instanceof MariadbEngine);
+    private final ReplicaConnectionReader replicaReader = new ReplicaConnectionReader(this instanceof MariadbEngine);
 
     /** The checks of each round of the keeper thread, and those that it runs once a minute. */
     private final CheckRunner frequentChecks;
@@ -132,102 +132,107 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     private final CheckRunner slowChecks;
 
     /** The problem of a login for the checks that the server rejected; null if the last one succeeded. */
-    private volatile @Nullable Problem checkLogin;
+    private volatile @Nullable Problem loginProblem;
 
     /** The setup that the masters compare with other members'. */
-    private volatile Setup setup = Setup.UNKNOWN;
+    private volatile ConfigSnapshot config = ConfigSnapshot.UNKNOWN;
 
     /** The setup that the previous check found; null before the first check. Only the keeper thread uses it. */
-    private @Nullable Setup setupBefore;
+    private @Nullable ConfigSnapshot previousConfig;
 
-    private volatile Findings judged = new Findings();
-    private volatile Findings judgedStart = new Findings();
-    private volatile @Nullable Unlike unlikeSource;
+    private volatile ProblemCollector frequentFindings = new ProblemCollector();
+    private volatile ProblemCollector slowFindings = new ProblemCollector();
+    private volatile @Nullable SourceDrift sourceDrift;
 
     // Only the observing thread uses these.
     private String attachedInstance = "";
-    private final SourceRefusal source = new SourceRefusal();
-    private final WriteJam jam;
-    private final CopyJam copyJam;
-    private final HeldLock heldLock;
+    private final SourceErrorTracker sourceErrors = new SourceErrorTracker();
+    private final BlockedWriteResolver writeResolver;
+    private final BlockedCloneResolver cloneResolver;
+    private final GlobalLockDetector lockDetector;
 
     /** The remedy for a stuck binary log sender; null for MySQL, which doesn't have that fault. */
-    private final @Nullable SenderJam senderJam;
+    private final @Nullable StuckDumpThreadResolver dumpThreadResolver;
 
-    private final TurnedAway turnedAway = new TurnedAway("max_connections");
-    private final ApplierError applierError = new ApplierError();
+    private final RejectedConnections rejectedConnections = new RejectedConnections("max_connections");
+    private final ApplierErrorTracker applierErrors = new ApplierErrorTracker();
 
     SqlEngine(MysqlSettings settings) {
         this.settings = settings;
         this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
-        this.status = new Line(settings);
-        this.command = new Line(settings);
-        this.slow = new Line(settings);
-        this.judging = new Line(settings);
-        this.frequentChecks = new CheckRunner(settings, JUDGE_NANOS, this::queryFailed);
-        this.slowChecks = new CheckRunner(settings, CHECK_LIMIT_NANOS, this::queryFailed);
-        this.fenceFirst = new Line(settings);
-        this.fenceSecond = new Line(settings);
-        this.reset = new ConnectionReset(settings.address());
-        this.canary = new DiskCanary(settings.dataDirectory(), settings.limits().diskMillis(), this::adopted);
-        this.jam =
-                new WriteJam(settings, this instanceof MariadbEngine ? MariadbEngine.SESSIONS : MysqlEngine.SESSIONS);
-        this.heldLock = new HeldLock(this instanceof MariadbEngine ? MariadbEngine.LOCKED : MysqlEngine.LOCKED);
-        this.senderJam = this instanceof MariadbEngine ? new SenderJam(settings) : null;
-        this.copyJam = new CopyJam(settings, this instanceof MariadbEngine, reset, jam, switchedOff);
-        this.disks = new OtherDisks(settings.dataDirectory(), settings.limits().diskMillis(), this::adopted);
+        this.statusConnection = new ReconnectingMysqlConnection(settings);
+        this.commandConnection = new ReconnectingMysqlConnection(settings);
+        this.slowConnection = new ReconnectingMysqlConnection(settings);
+        this.checkConnection = new ReconnectingMysqlConnection(settings);
+        this.frequentChecks = new CheckRunner(settings, FREQUENT_CHECK_TIMEOUT_NANOS, this::queryFailed);
+        this.slowChecks = new CheckRunner(settings, SLOW_CHECK_TIMEOUT_NANOS, this::queryFailed);
+        this.firstFenceConnection = new ReconnectingMysqlConnection(settings);
+        this.secondFenceConnection = new ReconnectingMysqlConnection(settings);
+        this.connectionReset = new ConnectionReset(settings.address());
+        this.canary =
+                new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), this::isAdopted);
+        this.writeResolver = new BlockedWriteResolver(
+                settings, this instanceof MariadbEngine ? MariadbEngine.SESSIONS_SQL : MysqlEngine.SESSIONS_SQL);
+        this.lockDetector = new GlobalLockDetector(
+                this instanceof MariadbEngine ? MariadbEngine.GLOBAL_LOCK_SQL : MysqlEngine.GLOBAL_LOCK_SQL);
+        this.dumpThreadResolver = this instanceof MariadbEngine ? new StuckDumpThreadResolver(settings) : null;
+        this.cloneResolver = new BlockedCloneResolver(
+                settings, this instanceof MariadbEngine, connectionReset, writeResolver, driftDetector);
+        this.diskMonitor = new SecondaryDiskMonitor(
+                settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), this::isAdopted);
         this.marker = new RebuildMarker(settings.rebuild().stateDirectory());
-        this.others = new OtherChannels(
+        this.unmanagedChannels = new UnmanagedChannels(
                 this instanceof MariadbEngine ? new MariadbChannels() : new MysqlChannels(), settings);
-        this.tools = new Tools(settings.rebuild().toolsDirectory(), this instanceof MariadbEngine);
-        this.keeper = new Thread(this::keepLines, "keep-sessions");
-        this.watch = new DeathWatch(settings.address(), settings.limits().watchMillis(), reset);
-        this.watched = new Watched<>(
+        this.tools = new ExternalTools(settings.rebuild().toolsDirectory(), this instanceof MariadbEngine);
+        this.housekeeper = new Thread(this::runHousekeeping, "keep-sessions");
+        this.exitHandler =
+                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+        this.monitor = new ServerMonitor<>(
                 settings.address(),
-                asking,
-                settings.limits().hungMillis(),
-                settings.limits().busyMillis());
-        keeper.setDaemon(true);
+                serverProbe,
+                settings.timeouts().probeTimeoutMillis(),
+                settings.timeouts().busyTimeoutMillis());
+        housekeeper.setDaemon(true);
         canary.start();
-        keeper.start();
+        housekeeper.start();
     }
 
     // What the two servers say differently.
 
-    /** The statement of every tick; its result goes to {@link #readProbe}. */
+    /** The statement of every tick; its result goes to {@link #parseProbe}. */
     abstract String probeSql();
 
-    abstract Probe readProbe(Rows rows);
+    abstract ProbeResult parseProbe(QueryResult rows);
 
-    /** The statements whose results go to {@link #readReplication}. */
+    /** The statements whose results go to {@link #parseReplication}. */
     abstract String replicationSql();
 
-    abstract Replication readReplication(List<Rows> results, Position applied);
+    abstract ReplicaStatus parseReplication(List<QueryResult> results, Position applied);
 
-    /** {@link Fitness#lostMillis} of this run of the server. */
+    /** {@link Eligibility#lostMillis} of this run of the server. */
     long lostMillis() {
         return -1;
     }
 
     /** Learns the facts about a new server process that don't change while it runs. */
-    abstract void attached(ServerProcess server, long deadlineNanos) throws SqlProblem;
+    abstract void onAttach(ServerProcess server, long deadlineNanos) throws MysqlException;
 
-    /** {@link Observation#restartDrops} of this run of the server. */
-    boolean restartDrops() {
+    /** {@link Observation#dropsUnappliedOnRestart} of this run of the server. */
+    boolean dropsRelayLogOnRestart() {
         return false;
     }
 
     /** Looks for settings that void the arbiter's promises. */
-    abstract List<Problem> check(Session session, long deadlineNanos) throws SqlProblem;
+    abstract List<Problem> checkDurability(MysqlConnection session, long deadlineNanos) throws MysqlException;
 
     /**
      * Judges the settings that can change while the server runs. Reports those that keep it from being a primary, or its replicas from
      * having all its data.
      */
-    abstract void judge(CheckRunner checks) throws SqlProblem;
+    abstract void checkDynamicSettings(CheckRunner checks) throws MysqlException;
 
     /** Judges, in the same way, the settings that stay fixed until the server's next start. */
-    abstract void judgeStart(CheckRunner checks) throws SqlProblem;
+    abstract void checkStaticSettings(CheckRunner checks) throws MysqlException;
 
     /** The statement that starts a stopped applier. */
     abstract String startApplierSql();
@@ -236,28 +241,29 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * Makes sure that replicas can log in without delay once this server is promoted. Called at the start of each process and every few
      * seconds.
      */
-    void keepLoginsQuick(long deadlineNanos) {}
+    void warmLoginCache(long deadlineNanos) {}
 
     /** Asks the server for facts that seldom change. Called every few seconds. */
-    void learn(ServerProcess server, long deadlineNanos) throws SqlProblem {}
+    void refreshMetadata(ServerProcess server, long deadlineNanos) throws MysqlException {}
 
     /** Why no other member can be rebuilt from this one; null where nothing is known to stand against it. */
     @Nullable
-    Problem copyProblem() {
+    Problem backupProblem() {
         return null;
     }
 
     /** True if replicas here show their source a certificate that an operator gave them. */
-    abstract boolean showsCertificate(Line line, ServerProcess server, long deadlineNanos) throws SqlProblem;
+    abstract boolean usesClientCertificate(
+            ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos) throws MysqlException;
 
     /** Closes the resources of the specific engine. */
-    void closeMore() {}
+    void onClose() {}
 
     /** The GRANT that gives the agent's account what it needs. */
-    abstract String grant();
+    abstract String grantSql();
 
     /** The statement that makes the server refuse writes; it waits for commits that are under way. */
-    abstract String refuseWritesSql();
+    abstract String readOnlySql();
 
     abstract String allowWritesSql();
 
@@ -265,24 +271,25 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * The transactions in the binary logs that the primary lacks; null if there are none.
      *
      * @param probe the server's state, just probed
-     * @param now the server's replication state, just probed
+     * @param status the server's replication state, just probed
      */
-    abstract SurplusFile.@Nullable Contents surplus(
-            String primaryPosition, Probe probe, Replication now, long deadlineNanos) throws EngineException;
+    abstract ErrantTransactionExporter.@Nullable Selection errantTransactions(
+            String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadlineNanos) throws EngineException;
 
     /** The text that says why a rebuild must wait for received changes, and what to do if it would wait for ever. */
-    static String unapplied(Replication now, String stop) {
-        return now.applier()
+    static String unappliedMessage(ReplicaStatus status, String resetSql) {
+        return status.applierRunning()
                 ? " are received and not applied yet: ask again"
-                : " are received, and nobody applies them: mend and start the applier, or drop them for good by " + stop
-                        + "; the rebuild then goes on";
+                : " are received, and nobody applies them: mend and start the applier, or drop them for good by "
+                        + resetSql + "; the rebuild then goes on";
     }
 
     /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
-    abstract void replaceData(Endpoint donor, Progress progress, long deadlineNanos) throws EngineException;
+    abstract void replaceData(HostPort donor, ProgressListener progress, long deadlineNanos) throws EngineException;
 
     /** Does the work of {@link #promote}, which has noted that writes may be open from now on. */
-    abstract void open(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException;
+    abstract void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException;
 
     // Commands that may open writes.
 
@@ -291,64 +298,68 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         Observation run() throws EngineException;
     }
 
-    private @Nullable Observation mayOpen(Command command) throws EngineException {
-        watched.openings().begin();
+    private @Nullable Observation trackWritability(Command action) throws EngineException {
+        monitor.writability().beginEnablingWrites();
         try {
-            return command.run();
+            return action.run();
         } finally {
-            watched.openings().end();
+            monitor.writability().endEnablingWrites();
         }
     }
 
     @Override
-    public final void promote(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException {
-        requireWhole("opening writes");
-        mayOpen(() -> {
-            open(promotion, permitted, limit);
-            jam.promoted();
-            acknowledgersSet();
-            disturbedOthers();
+    public final void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException {
+        requireCompleteData("opening writes");
+        trackWritability(() -> {
+            enableWrites(request, leaseValid, timeout);
+            writeResolver.onPromoted();
+            onRequiredAcksSet();
+            scheduleChannelRestart();
             return null;
         });
     }
 
     @Override
-    public final @Nullable Observation drain(Duration limit) throws EngineException {
-        requireWhole("refusing new writes");
+    public final @Nullable Observation drain(Duration timeout) throws EngineException {
+        requireCompleteData("refusing new writes");
         // Where it fails, writes are open again.
-        return mayOpen(() -> refuseNewWrites(System.nanoTime() + limit.toNanos()));
+        return trackWritability(() -> drainWrites(System.nanoTime() + timeout.toNanos()));
     }
 
     /**
      * Refuses new writes and reads the position in one request. Every client waits for both, so they take only one turn of the server's
      * and the agent's threads.
      */
-    private @Nullable Observation refuseNewWrites(long deadline) throws EngineException {
-        String aim = "refusing new writes for a switch";
+    private @Nullable Observation drainWrites(long deadline) throws EngineException {
+        String operation = "refusing new writes for a switch";
         ServerProcess server = server();
         try {
-            return seen(
+            return toObservation(
                     server,
-                    tryRun("SET @was_open = NOT @@global.read_only;" + refuseWritesSql() + ";" + lookSql(), deadline),
+                    tryRun("SET @was_open = NOT @@global.read_only;" + readOnlySql() + ";" + fullProbeSql(), deadline),
                     2);
-        } catch (SqlProblem e) {
-            if (e.kind() == SqlProblem.Kind.NO_ANSWER) {
-                ask(
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.NO_ANSWER) {
+                queryOrNull(
                         "ending what holds it up",
                         server,
-                        "KILL QUERY " + command.connectionId(),
-                        System.nanoTime() + KILL_QUERY_NANOS);
+                        "KILL QUERY " + commandConnection.connectionId(),
+                        System.nanoTime() + KILL_QUERY_TIMEOUT_NANOS);
             }
             // The server lets it wait no longer than a second.
-            long end = System.nanoTime() + 1_500_000_000L;
+            long recoveryDeadline = System.nanoTime() + 1_500_000_000L;
             // A session that was lost meanwhile doesn't know, and what was closed before must not be opened.
-            if (run(aim, "SELECT @was_open", end).get(0).text(0, 0).equals("1")) {
+            if (run(operation, "SELECT @was_open", recoveryDeadline)
+                    .get(0)
+                    .text(0, 0)
+                    .equals("1")) {
                 // It may have come to pass after all.
-                run(aim, allowWritesSql(), end);
+                run(operation, allowWritesSql(), recoveryDeadline);
             }
             throw new EngineException(
-                    aim + ": " + e.getMessage()
-                            + (e.code() == LOCK_WAIT_TIMEOUT || e.kind() == SqlProblem.Kind.NO_ANSWER
+                    operation + ": " + e.getMessage()
+                            + (e.code() == LOCK_WAIT_TIMEOUT || e.kind() == MysqlException.Kind.NO_ANSWER
                                     ? ": a long statement, LOCK TABLES, or commits that wait for acknowledgement hold it"
                                             + " up; writes are open again"
                                     : ""),
@@ -359,39 +370,41 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     // Surplus and rebuilding.
 
     @Override
-    public final @Nullable Surplus keepSurplus(String primaryPosition, Path directory, Duration limit)
-            throws EngineException {
-        String aim = "saving the surplus transactions";
-        long deadline = System.nanoTime() + limit.toNanos();
-        requireData(aim);
-        List<Rows> results = run(aim, lookSql() + ";SELECT @@global.log_bin_basename; SHOW BINARY LOGS", deadline);
-        Probe probe = readProbe(results.get(0));
-        Replication now = fresh(results, 0);
+    public final @Nullable ErrantTransactions exportErrantTransactions(
+            String primaryPosition, Path directory, Duration timeout) throws EngineException {
+        String operation = "saving the surplus transactions";
+        long deadline = System.nanoTime() + timeout.toNanos();
+        requireDataAllowingLogReset(operation);
+        List<QueryResult> results =
+                run(operation, fullProbeSql() + ";SELECT @@global.log_bin_basename; SHOW BINARY LOGS", deadline);
+        ProbeResult probe = parseProbe(results.get(0));
+        ReplicaStatus status = updateReplication(results, 0);
         if (probe.writable()) {
-            throw new EngineException(aim + ": the server takes writes (must be fenced)");
+            throw new EngineException(operation + ": the server takes writes (must be fenced)");
         }
-        Rows names = results.get(results.size() - 1);
+        QueryResult logNames = results.get(results.size() - 1);
         Path base =
                 settings.dataDirectory().resolve(results.get(results.size() - 2).text(0, 0));
         List<Path> logs = new ArrayList<>();
-        for (int i = 0; i < names.size(); i++) {
-            logs.add(base.resolveSibling(names.text(i, 0)));
+        for (int i = 0; i < logNames.size(); i++) {
+            logs.add(base.resolveSibling(logNames.text(i, 0)));
         }
-        if (marker.logReset()) {
-            return keepResetLogs(probe.serverId(), logs, directory, deadline);
+        if (marker.isLogReset()) {
+            return exportResetLogs(probe.serverId(), logs, directory, deadline);
         }
-        if (now.input() != Replication.Input.STOPPED) {
-            throw new EngineException(aim + ": the server still receives from " + now.source() + " (must be sealed)");
+        if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
+            throw new EngineException(
+                    operation + ": the server still receives from " + status.source() + " (must be sealed)");
         }
-        SurplusFile.Contents contents = surplus(primaryPosition, probe, now, deadline);
-        return contents == null
+        ErrantTransactionExporter.Selection selection = errantTransactions(primaryPosition, probe, status, deadline);
+        return selection == null
                 ? null
-                : new SurplusFile(tools, contents).keep(probe.serverId(), logs, directory, deadline);
+                : new ErrantTransactionExporter(tools, selection).export(probe.serverId(), logs, directory, deadline);
     }
 
     /** Saves everything that the server has logged since its log was reset; null if that is nothing. */
-    private @Nullable Surplus keepResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
-            throws EngineException {
+    private @Nullable ErrantTransactions exportResetLogs(
+            String serverId, List<Path> logs, Path directory, long deadline) throws EngineException {
         Path newest = logs.get(logs.size() - 1);
         String lastWrite;
         try {
@@ -399,24 +412,25 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         } catch (IOException e) {
             throw new EngineException("saving the transactions since the log reset: reading " + newest + ": " + e, e);
         }
-        Surplus kept = new SurplusFile(tools, ResetLogTransactions.of(traits().positionKind(), lastWrite))
-                .keep(serverId, logs, directory, deadline);
-        return kept.transactions() == 0 ? null : kept;
+        ErrantTransactions exported = new ErrantTransactionExporter(
+                        tools, ResetLogTransactions.of(capabilities().positionKind(), lastWrite))
+                .export(serverId, logs, directory, deadline);
+        return exported.transactions() == 0 ? null : exported;
     }
 
     @Override
-    public final void rebuild(Endpoint donor, Progress progress, Duration limit) throws EngineException {
-        long deadline = System.nanoTime() + limit.toNanos();
+    public final void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
         if (donor.equals(settings.address())) {
             throw new EngineException("rebuilding from " + donor + ": that is this server itself");
         }
-        if (!replacing.compareAndSet(false, true)) {
+        if (!rebuilding.compareAndSet(false, true)) {
             throw new EngineException("rebuilding from " + donor + ": a rebuild of this server is under way already");
         }
         try {
             replaceData(donor, progress, deadline);
         } finally {
-            replacing.set(false);
+            rebuilding.set(false);
         }
     }
 
@@ -424,11 +438,11 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
      * rebuild.
      */
-    final void requireWhole(String aim) throws EngineException {
-        Problem why = notWhole();
-        if (why != null) {
-            throw new EngineException(
-                    aim + ": refused: " + why.message() + (why.remedy().isEmpty() ? "" : " " + why.remedy()));
+    final void requireCompleteData(String operation) throws EngineException {
+        Problem problem = rebuildProblem();
+        if (problem != null) {
+            throw new EngineException(operation + ": refused: " + problem.message()
+                    + (problem.remedy().isEmpty() ? "" : " " + problem.remedy()));
         }
     }
 
@@ -436,33 +450,33 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * Throws if the server's data is incomplete, but accepts a server whose log was reset. For commands that such a server can bear:
      * commits that wait there would hold up its rebuild.
      */
-    final void requireData(String aim) throws EngineException {
-        if (replacing() || !marker.logReset()) {
-            requireWhole(aim);
+    final void requireDataAllowingLogReset(String operation) throws EngineException {
+        if (isRebuilding() || !marker.isLogReset()) {
+            requireCompleteData(operation);
         }
     }
 
     /** A rebuild is under way in this process. */
-    final boolean replacing() {
-        return replacing.get();
+    final boolean isRebuilding() {
+        return rebuilding.get();
     }
 
-    private @Nullable Problem notWhole() {
-        return marker.problem(replacing());
+    private @Nullable Problem rebuildProblem() {
+        return marker.problem(isRebuilding());
     }
 
     final RebuildMarker marker() {
         return marker;
     }
 
-    final Tools tools() {
+    final ExternalTools tools() {
         return tools;
     }
 
     /** Whether a process serves the data directory; true also where that can't be seen. */
-    final boolean serverRuns() {
+    final boolean isServerRunning() {
         try {
-            return locator.byDataDirectory() > 0;
+            return locator.findByDataDirectory() > 0;
         } catch (IOException e) {
             LOG.warn("looking whether the server runs: {}", e.toString());
             return true;
@@ -470,17 +484,17 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** Connects to the socket, unless that would make systemd start a server that is stopped or stopping. */
-    private Session connectSocket() throws IOException {
-        ServerProcess known = watched.server();
-        if (known != null && known.look() == null) {
-            if (known.closedInheritedListener()) {
-                throw new ConnectException("process " + known.pid() + " no longer listens at " + settings.socket());
+    private MysqlConnection connectSocket() throws IOException {
+        ServerProcess current = monitor.server();
+        if (current != null && current.pollExit() == null) {
+            if (current.hasClosedInheritedListener()) {
+                throw new ConnectException("process " + current.pid() + " no longer listens at " + settings.socket());
             }
         } else if (locator.listensWithoutServer()) {
             throw new ConnectException("another process listens at " + settings.socket()
                     + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
         }
-        return Session.connect(
+        return MysqlConnection.connect(
                 settings.socket(), settings.agent().user(), settings.agent().password());
     }
 
@@ -489,14 +503,14 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      *
      * @throws IOException if no process can be verified as that server
      */
-    final int pidOf(Session session, long deadlineNanos) throws IOException, SqlProblem {
-        int peer = session.peerPid();
-        if (SqlProcessLocator.isServer(peer)) {
-            return peer;
+    final int pidOf(MysqlConnection session, long deadlineNanos) throws IOException, MysqlException {
+        int peerPid = session.peerPid();
+        if (SqlProcessLocator.isServer(peerPid)) {
+            return peerPid;
         }
         String pidFile =
                 session.run("SELECT @@global.pid_file", deadlineNanos).get(0).text(0, 0);
-        int pid = locator.byPidFile(pidFile);
+        int pid = locator.findByPidFile(pidFile);
         if (pid < 0) {
             throw new IOException("the server's process cannot be identified: " + settings.socket()
                     + " was not created by a visible mysqld or mariadbd, and " + pidFile + " names none that works in "
@@ -507,18 +521,18 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** A new, separate session with the process that serves the socket now. */
-    final Session console(long deadlineNanos) throws SqlProblem {
-        Session session;
+    final MysqlConnection openSession(long deadlineNanos) throws MysqlException {
+        MysqlConnection session;
         try {
             session = connectSocket();
         } catch (IOException e) {
-            throw SqlProblem.lost(String.valueOf(e.getMessage()));
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
         }
         try {
             session.login(deadlineNanos);
-            session.run(Line.SET_UP, deadlineNanos);
+            session.run(ReconnectingMysqlConnection.INIT_SQL, deadlineNanos);
             return session;
-        } catch (SqlProblem e) {
+        } catch (MysqlException e) {
             session.close();
             throw e;
         }
@@ -527,39 +541,41 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     // Other servers.
 
     /** The differences that a source's clients would notice on this server. */
-    private record Unlike(Endpoint source, List<Problem> problems) {}
+    private record SourceDrift(HostPort source, List<Problem> problems) {}
 
     @Override
-    public final @Nullable Unreached unreachable(Endpoint server, Duration limit) {
-        long deadline = System.nanoTime() + limit.toNanos();
+    public final @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
         if (server.equals(settings.address())) {
-            return Unreached.away(server + " is the replica's own address, too: each member needs its own");
+            return ConnectivityFailure.unreachable(
+                    server + " is the replica's own address, too: each member needs its own");
         }
-        ServerProcess own = watched.server();
-        if (own == null || own.end() != null) {
+        ServerProcess localProcess = monitor.server();
+        if (localProcess == null || localProcess.exitReason() != null) {
             return null;
         }
         boolean mariadb = this instanceof MariadbEngine;
-        boolean certificate;
-        ServerNames names;
-        Setup here;
-        try (Line line = new Line(settings)) {
-            certificate = showsCertificate(line, own, deadline);
-            names = ServerNames.of(
-                    line.run(own, ServerNames.sql(mariadb), deadline).get(0));
-            here = SqlSetup.of(line.run(own, SqlSetup.SQL, deadline));
-        } catch (SqlProblem e) {
+        boolean usesCertificate;
+        SqlServerIdentity identity;
+        ConfigSnapshot localConfig;
+        try (ReconnectingMysqlConnection connection = new ReconnectingMysqlConnection(settings)) {
+            usesCertificate = usesClientCertificate(connection, localProcess, deadline);
+            identity = SqlServerIdentity.of(connection
+                    .run(localProcess, SqlServerIdentity.sql(mariadb), deadline)
+                    .get(0));
+            localConfig = SqlConfigReader.parse(connection.run(localProcess, SqlConfigReader.SQL, deadline));
+        } catch (MysqlException e) {
             LOG.debug("looking how replication connects", e);
             return null;
         }
-        SourceTrial trial = new SourceTrial(settings, server, mariadb, deadline);
-        Unreached why = trial.problem(names, certificate);
-        Setup there = trial.setup();
-        Observation seen = watched.last();
-        if (there != null && seen != null && server.equals(seen.source())) {
-            unlikeSource = new Unlike(server, here.differences(there, server.toString()));
+        MysqlConnectivityCheck check = new MysqlConnectivityCheck(settings, server, mariadb, deadline);
+        ConnectivityFailure failure = check.run(identity, usesCertificate);
+        ConfigSnapshot remoteConfig = check.remoteConfig();
+        Observation observation = monitor.last();
+        if (remoteConfig != null && observation != null && server.equals(observation.source())) {
+            sourceDrift = new SourceDrift(server, localConfig.differences(remoteConfig, server.toString()));
         }
-        return why;
+        return failure;
     }
 
     @Override
@@ -573,59 +589,59 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** True if probes and housekeeping may change the server. */
-    final boolean adopted() {
+    final boolean isAdopted() {
         return adopted;
     }
 
     // Death.
 
     @Override
-    public final void onDeath(DeathListener deathListener) {
-        watch.onDeath(deathListener);
+    public final void onExit(ExitListener exitListener) {
+        exitHandler.onExit(exitListener);
     }
 
     // Looking.
 
     @Override
-    public final Observation observe(Duration limit) {
-        Observation earlier = watched.last();
-        Observation seen = watched.observe(System.nanoTime() + limit.toNanos());
-        boolean before = answering;
-        answering = seen.state() == ServerState.RUNNING || seen.state() == ServerState.REFUSING;
-        if (answering && !before) {
-            LockSupport.unpark(keeper);
+    public final Observation observe(Duration timeout) {
+        Observation previous = monitor.last();
+        Observation observation = monitor.observe(System.nanoTime() + timeout.toNanos());
+        boolean wasResponsive = responsive;
+        responsive = observation.state() == ServerState.RUNNING || observation.state() == ServerState.REFUSING;
+        if (responsive && !wasResponsive) {
+            LockSupport.unpark(housekeeper);
         }
-        noticeReset(earlier, seen);
-        return withWarning(seen);
+        detectLogReset(previous, observation);
+        return withRebuildProblem(observation);
     }
 
-    private Observation withWarning(Observation seen) {
-        Problem why = notWhole();
-        return why == null ? seen : seen.whileRebuilding(why);
+    private Observation withRebuildProblem(Observation observation) {
+        Problem problem = rebuildProblem();
+        return problem == null ? observation : observation.asRebuilding(problem);
     }
 
     /**
      * Detects that the log of a server that takes writes was reset. The server then gives used numbers to other transactions, which
      * replicas skip.
      */
-    private void noticeReset(@Nullable Observation before, Observation now) {
+    private void detectLogReset(@Nullable Observation before, Observation after) {
         if (before == null
                 || !before.writable()
-                || !now.writable()
-                || !now.told()
-                || !now.instance().equals(before.instance())
-                || now.applied().equals(before.applied())
-                || now.applied().length() > before.applied().length()
-                || marker.note() != null) {
+                || !after.writable()
+                || !after.fullResponse()
+                || !after.instance().equals(before.instance())
+                || after.applied().equals(before.applied())
+                || after.applied().length() > before.applied().length()
+                || marker.content() != null) {
             return;
         }
-        PositionKind kind = traits().positionKind();
-        Position forgotten = kind.parse(before.applied()).forgottenBy(kind.parse(now.applied()));
-        if (!forgotten.isEmpty()) {
+        PositionKind kind = capabilities().positionKind();
+        Position lost = kind.parse(before.applied()).lostIn(kind.parse(after.applied()));
+        if (!lost.isEmpty()) {
             LOG.error(
-                    "the server's log was reset while it took writes: it doesn't know {} any more", forgotten.words());
+                    "the server's log was reset while it took writes: it doesn't know {} any more", lost.abbreviated());
             try {
-                marker.writeReset();
+                marker.writeLogReset();
             } catch (IOException e) {
                 LOG.error("this can't be written down", e);
             }
@@ -633,14 +649,14 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** The probe's own session. It asks {@link #probeSql}, which takes no lock. */
-    private final class Asking implements Question<ServerProcess> {
-        private @Nullable Session session;
+    private final class SqlProbe implements ServerProbe<ServerProcess> {
+        private @Nullable MysqlConnection session;
         private long nextScanNanos = System.nanoTime();
 
         /** True once the process behind {@link #session} is known. */
         private boolean identified;
 
-        private boolean sawNoServer;
+        private boolean serverWasAbsent;
 
         /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
         private boolean starting;
@@ -651,56 +667,56 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
 
         @Override
-        public void connect(long deadlineNanos) throws Unanswered {
-            Session present = session;
-            if (present == null) {
-                present = open();
-                session = present;
-                identified = identifyBySocket(present);
+        public void connect(long deadlineNanos) throws ProbeException {
+            MysqlConnection current = session;
+            if (current == null) {
+                current = openSocket();
+                session = current;
+                identified = identifyBySocket(current);
             }
-            if (!present.ready()) {
-                login(present, deadlineNanos);
+            if (!current.isReady()) {
+                login(current, deadlineNanos);
             }
             if (!identified) {
-                identifyByPidFile(present, deadlineNanos);
+                identifyByPidFile(current, deadlineNanos);
                 identified = true;
             }
             starting = false;
         }
 
-        private Session open() throws Unanswered {
+        private MysqlConnection openSocket() throws ProbeException {
             try {
                 return connectSocket();
             } catch (ConnectException | NoSuchFileException e) {
-                sawNoServer = true;
-                findStarting();
-                throw Unanswered.absent(
-                        watched.server() != null
+                serverWasAbsent = true;
+                findStartingServer();
+                throw ProbeException.notListening(
+                        monitor.server() != null
                                 ? String.valueOf(e.getMessage())
                                 : e instanceof NoSuchFileException
                                         ? "there is no socket " + settings.socket()
                                                 + ": start the server, or check the socket setting"
                                         : e.getMessage() + ": start the server");
             } catch (IOException e) {
-                throw Unanswered.unreachable(String.valueOf(e.getMessage()));
+                throw ProbeException.unreachable(String.valueOf(e.getMessage()));
             }
         }
 
         /** Finds a server that doesn't listen yet by its data directory, so that it can be fenced. */
-        private void findStarting() {
-            ServerProcess known = watched.server();
-            if ((known != null && known.look() == null) || System.nanoTime() - nextScanNanos < 0) {
+        private void findStartingServer() {
+            ServerProcess current = monitor.server();
+            if ((current != null && current.pollExit() == null) || System.nanoTime() - nextScanNanos < 0) {
                 return;
             }
-            watch.recheck();
-            nextScanNanos = System.nanoTime() + SCAN_NANOS;
+            exitHandler.recheck();
+            nextScanNanos = System.nanoTime() + SCAN_INTERVAL_NANOS;
             try {
-                int pid = locator.byDataDirectory();
+                int pid = locator.findByDataDirectory();
                 if (pid > 0) {
                     ServerProcess found = ServerProcess.of(pid);
-                    if (known == null || !found.instance().equals(known.instance())) {
+                    if (current == null || !found.instance().equals(current.instance())) {
                         starting = true;
-                        become(found);
+                        attachProcess(found);
                     } else {
                         found.close();
                     }
@@ -711,316 +727,323 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
         }
 
         /** Identifies the process without a response from it, so that a hung server can be fenced. False if that needs a login. */
-        private boolean identifyBySocket(Session fresh) throws Unanswered {
-            ServerProcess known = watched.server();
+        private boolean identifyBySocket(MysqlConnection connection) throws ProbeException {
+            ServerProcess current = monitor.server();
             try {
-                int peer = fresh.peerPid();
-                if (known != null && known.pid() == peer && known.end() == null) {
+                int peerPid = connection.peerPid();
+                if (current != null && current.pid() == peerPid && current.exitReason() == null) {
                     return true;
                 }
-                if (SqlProcessLocator.isServer(peer)) {
-                    adopt(peer);
+                if (SqlProcessLocator.isServer(peerPid)) {
+                    attachByPid(peerPid);
                     return true;
                 }
-                if (known != null && known.indirect() && known.look() == null) {
+                if (current != null && current.isIndirect() && current.pollExit() == null) {
                     return true;
                 }
-                SqlProcessLocator.Listener listener = locator.bySocket();
+                SqlProcessLocator.Listener listener = locator.findBySocket();
                 if (listener == null) {
                     return false;
                 }
-                adopt(listener.pid()).reachedIndirectly(listener);
+                attachByPid(listener.pid()).markIndirect(listener);
                 return true;
             } catch (IOException e) {
-                drop();
-                throw Unanswered.refused(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+                disconnect();
+                throw ProbeException.rejected(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
             }
         }
 
-        private void identifyByPidFile(Session fresh, long deadlineNanos) throws Unanswered {
+        private void identifyByPidFile(MysqlConnection connection, long deadlineNanos) throws ProbeException {
             try {
-                adopt(pidOf(fresh, deadlineNanos)).reachedIndirectly(null);
-            } catch (SqlProblem e) {
-                throw unanswered(e);
+                attachByPid(pidOf(connection, deadlineNanos)).markIndirect(null);
+            } catch (MysqlException e) {
+                throw toProbeException(e);
             } catch (IOException e) {
-                throw Unanswered.loginRefused(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+                throw ProbeException.loginRejected(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
             }
         }
 
-        private ServerProcess adopt(int pid) throws IOException, Unanswered {
-            ServerProcess known = watched.server();
+        private ServerProcess attachByPid(int pid) throws IOException, ProbeException {
+            ServerProcess current = monitor.server();
             ServerProcess found = ServerProcess.of(pid);
-            if (known == null || !known.instance().equals(found.instance())) {
+            if (current == null || !current.instance().equals(found.instance())) {
                 // The death of the previous process must be reported before the watch moves on.
-                watch.recheck();
-                starting = sawNoServer || known != null;
-                become(found);
+                exitHandler.recheck();
+                starting = serverWasAbsent || current != null;
+                attachProcess(found);
                 return found;
             }
             found.close();
-            if (known.end() != null) {
-                throw Unanswered.lost("its socket takes connections until its memory is freed");
+            if (current.exitReason() != null) {
+                throw ProbeException.connectionLost("its socket takes connections until its memory is freed");
             }
-            return known;
+            return current;
         }
 
         /** An activated socket queues connections during the server's startup and crash recovery, which must not count as hung. */
-        private Unanswered noGreeting(SqlProblem e) {
-            ServerProcess known = watched.server();
+        private ProbeException greetingFailure(MysqlException e) {
+            ServerProcess current = monitor.server();
             return starting
-                            && e.kind() == SqlProblem.Kind.NO_ANSWER
-                            && known != null
-                            && known.indirect()
-                            && known.look() == null
-                            && !known.stopped()
-                    ? Unanswered.refused(
-                            ServerState.STARTING, "process " + known.pid() + " does not accept connections yet")
-                    : unanswered(e);
+                            && e.kind() == MysqlException.Kind.NO_ANSWER
+                            && current != null
+                            && current.isIndirect()
+                            && current.pollExit() == null
+                            && !current.isStopped()
+                    ? ProbeException.rejected(
+                            ServerState.STARTING, "process " + current.pid() + " does not accept connections yet")
+                    : toProbeException(e);
         }
 
-        private void login(Session fresh, long deadlineNanos) throws Unanswered {
+        private void login(MysqlConnection connection, long deadlineNanos) throws ProbeException {
             try {
-                fresh.login(deadlineNanos);
-                if (fresh.serverVersion().contains("MariaDB") != SqlEngine.this instanceof MariadbEngine) {
-                    throw SqlProblem.refused(
+                connection.login(deadlineNanos);
+                if (connection.serverVersion().contains("MariaDB") != SqlEngine.this instanceof MariadbEngine) {
+                    throw MysqlException.rejected(
                             0,
-                            settings.socket() + " leads to version " + fresh.serverVersion() + " (must be "
-                                    + traits().name() + "): check the engine setting");
+                            settings.socket() + " leads to version " + connection.serverVersion() + " (must be "
+                                    + capabilities().name() + "): check the engine setting");
                 }
-            } catch (SqlProblem e) {
-                starting &= fresh.serverVersion().isEmpty();
-                if (e.kind() != SqlProblem.Kind.REFUSED) {
-                    throw noGreeting(e);
+            } catch (MysqlException e) {
+                starting &= connection.serverVersion().isEmpty();
+                if (e.kind() != MysqlException.Kind.REFUSED) {
+                    throw greetingFailure(e);
                 }
-                throw tooManyConnections(e)
-                        ? Unanswered.loginRefused(ServerState.REFUSING, turnedAway(e))
-                        : Unanswered.loginRefused(
+                throw isTooManyConnections(e)
+                        ? ProbeException.loginRejected(ServerState.REFUSING, connectionLimitMessage(e))
+                        : ProbeException.loginRejected(
                                 ServerState.UNKNOWN,
                                 "the agent can't log in as " + settings.agent().user() + " (" + e.getMessage()
                                         + "): check user and password in " + settings.credentialsFile()
-                                        + "; the account needs: " + grant());
+                                        + "; the account needs: " + grantSql());
             }
         }
 
         @Override
-        public void send() throws Unanswered {
+        public void send() throws ProbeException {
             try {
                 Objects.requireNonNull(session).send(probeSql());
-            } catch (SqlProblem e) {
-                throw unanswered(e);
+            } catch (MysqlException e) {
+                throw toProbeException(e);
             }
         }
 
         @Override
-        public Observation read(long deadlineNanos) throws Unanswered {
-            Probe answer;
+        public Observation read(long deadlineNanos) throws ProbeException {
+            ProbeResult probe;
             try {
-                answer = readProbe(
+                probe = parseProbe(
                         Objects.requireNonNull(session).await(deadlineNanos).get(0));
-            } catch (SqlProblem e) {
-                throw unanswered(e);
+            } catch (MysqlException e) {
+                throw toProbeException(e);
             }
-            watched.told(answer.writable());
-            return running(answer, deadlineNanos);
+            monitor.recordWritable(probe.writable());
+            return observeRunning(probe, deadlineNanos);
         }
 
-        private Unanswered unanswered(SqlProblem e) {
-            return e.kind() == SqlProblem.Kind.NO_ANSWER
-                    ? Unanswered.silent(String.valueOf(e.getMessage()))
-                    : Unanswered.lost("the agent's session ended: " + e.getMessage());
+        private ProbeException toProbeException(MysqlException e) {
+            return e.kind() == MysqlException.Kind.NO_ANSWER
+                    ? ProbeException.timeout(String.valueOf(e.getMessage()))
+                    : ProbeException.connectionLost("the agent's session ended: " + e.getMessage());
         }
 
         @Override
-        public void drop() {
-            Session present = session;
+        public void disconnect() {
+            MysqlConnection current = session;
             session = null;
-            if (present != null) {
-                present.close();
+            if (current != null) {
+                current.close();
             }
         }
 
         @Override
-        public void recheck() {
-            watch.recheck();
+        public void recheckProcess() {
+            exitHandler.recheck();
         }
 
         @Override
-        public long sourceHeardMillis(Observation last) {
-            return last.source() == null ? -1 : clock.heardMillis(System.nanoTime());
+        public long sourceLastSeenMillis(Observation last) {
+            return last.source() == null ? -1 : lagEstimator.lastSeenMillis(System.nanoTime());
         }
 
         @Override
-        public long heldUpMillis() {
-            return heldUp.get() > 0 ? HELD_UP_MILLIS : 0;
+        public long extraTimeoutMillis() {
+            return stallingCommands.get() > 0 ? EXPECTED_STALL_MILLIS : 0;
         }
     }
 
-    private void become(ServerProcess found) {
-        watched.attach(found);
-        replication = null;
-        acknowledgersSet();
-        turnedAway.forget();
-        checkLogin = null;
-        setup = Setup.UNKNOWN;
-        judged = new Findings();
-        judgedStart = new Findings();
-        unlikeSource = null;
-        watch.watch(found);
+    private void attachProcess(ServerProcess process) {
+        monitor.attach(process);
+        lastStatus = null;
+        onRequiredAcksSet();
+        rejectedConnections.reset();
+        loginProblem = null;
+        config = ConfigSnapshot.UNKNOWN;
+        frequentFindings = new ProblemCollector();
+        slowFindings = new ProblemCollector();
+        sourceDrift = null;
+        exitHandler.processWatch(process);
     }
 
-    private static boolean tooManyConnections(SqlProblem e) {
-        return e.code() == TOO_MANY_CONNECTIONS || e.code() == TOO_MANY_CONNECTIONS_OF_USER;
+    private static boolean isTooManyConnections(MysqlException e) {
+        return e.code() == TOO_MANY_CONNECTIONS || e.code() == TOO_MANY_USER_CONNECTIONS;
     }
 
-    private static String turnedAway(SqlProblem e) {
+    private static String connectionLimitMessage(MysqlException e) {
         return "it turns new connections away, the agent's too (" + e.getMessage() + "): raise "
                 + (e.code() == TOO_MANY_CONNECTIONS ? "max_connections" : "max_user_connections");
     }
 
-    private Observation running(Probe answer, long deadline) {
-        ServerProcess server = Objects.requireNonNull(watched.server());
+    private Observation observeRunning(ProbeResult probe, long deadline) {
+        ServerProcess server = Objects.requireNonNull(monitor.server());
         List<Problem> problems = new ArrayList<>();
-        String agentTurnedAway = null;
-        boolean told = false;
-        Replication now;
+        String agentRejection = null;
+        boolean statusFresh = false;
+        ReplicaStatus status;
         try {
             if (!attachedInstance.equals(server.instance())) {
-                attached(server, deadline);
+                onAttach(server, deadline);
                 attachedInstance = server.instance();
             }
-            copyJam.restore(status, server, deadline);
-            now = readReplication(status.run(server, replicationSql(), deadline), answer.applied());
-            now = source.judged(now);
-            replication = now;
-            told = true;
-            clock.saw(now, answer.applied(), System.nanoTime());
-            replicas.refresh(status, server, now.semiSync().acknowledgers(), deadline);
-            if (answer.writable()) {
+            cloneResolver.restoreSemiSync(statusConnection, server, deadline);
+            status = parseReplication(statusConnection.run(server, replicationSql(), deadline), probe.applied());
+            status = sourceErrors.adjust(status);
+            lastStatus = status;
+            statusFresh = true;
+            lagEstimator.update(status, probe.applied(), System.nanoTime());
+            replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
+            if (probe.writable()) {
                 if (adopted) {
-                    jam.look(status, server, answer.applied(), now, deadline);
-                    copyJam.look(status, server, now, clock.waitingMillis(), deadline);
+                    writeResolver.check(statusConnection, server, probe.applied(), status, deadline);
+                    cloneResolver.check(statusConnection, server, status, lagEstimator.waitingMillis(), deadline);
                 }
-                heldLock.look(status, server, answer.applied(), now.semiSync().waiting() > 0, deadline);
-                addIfAny(problems, jam.problem(now));
-                addIfAny(problems, heldLock.problem());
-                if (senderJam != null && adopted) {
-                    senderJam.look(status, server, now, deadline);
-                    addIfAny(problems, senderJam.problem());
+                lockDetector.check(
+                        statusConnection,
+                        server,
+                        probe.applied(),
+                        status.semiSync().waitingCommits() > 0,
+                        deadline);
+                addIfAny(problems, writeResolver.problem(status));
+                addIfAny(problems, lockDetector.problem());
+                if (dumpThreadResolver != null && adopted) {
+                    dumpThreadResolver.check(statusConnection, server, status, deadline);
+                    addIfAny(problems, dumpThreadResolver.problem());
                 }
             } else {
-                copyJam.release();
+                cloneResolver.releaseLock();
             }
-        } catch (SqlProblem e) {
-            if (e.kind() == SqlProblem.Kind.LOST) {
-                watch.recheck();
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.LOST) {
+                exitHandler.recheck();
             }
-            now = replication;
+            status = lastStatus;
             // A full server may have let the agent in on the one connection that it keeps for administrators.
-            if (tooManyConnections(e)) {
-                agentTurnedAway = turnedAway(e);
+            if (isTooManyConnections(e)) {
+                agentRejection = connectionLimitMessage(e);
             } else {
                 problems.add(queryFailed("replication status", e));
             }
         }
-        SqlProblem rejection = replicas.rejection();
+        MysqlException rejection = replicaReader.lastError();
         if (rejection != null) {
             problems.add(queryFailed("replica connections", rejection));
         }
-        addIfAny(problems, checkLogin);
+        addIfAny(problems, loginProblem);
         addIfAny(problems, canary.unavailable());
-        addIfAny(problems, canary.asRoot());
-        addIfAny(problems, reset.unavailable());
+        addIfAny(problems, canary.rootProblem());
+        addIfAny(problems, connectionReset.unavailable());
         addIfAny(problems, server.killProblem());
-        addIfAny(problems, copyProblem());
-        problems.addAll(others.problems());
-        if (now != null && now.inputErrno() != 0) {
+        addIfAny(problems, backupProblem());
+        problems.addAll(unmanagedChannels.problems());
+        if (status != null && status.receiverErrno() != 0) {
             // It counts the attempts, which would make another sentence of it each second.
             problems.add(Problem.warning(
                     ProblemCode.REPLICATION_ERROR,
-                    "The receiver thread for " + now.source() + " reports error " + now.inputErrno() + " ("
-                            + now.inputError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", "") + ").",
+                    "The receiver thread for " + status.source() + " reports error " + status.receiverErrno() + " ("
+                            + status.receiverError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", "") + ").",
                     "Check that the source is running, is reachable and accepts the replication account."));
         }
-        Findings settled = judged;
-        Findings started = judgedStart;
-        Unlike unlike = unlikeSource;
-        if (unlike != null && now != null && unlike.source().equals(now.source())) {
-            problems.addAll(unlike.problems());
+        ProblemCollector frequentResults = frequentFindings;
+        ProblemCollector slowResults = slowFindings;
+        SourceDrift drift = sourceDrift;
+        if (drift != null && status != null && drift.source().equals(status.source())) {
+            problems.addAll(drift.problems());
         }
-        problems.addAll(settled.problems());
-        problems.addAll(started.problems());
-        List<Problem> obstacles = new ArrayList<>(settled.obstacles());
-        obstacles.addAll(started.obstacles());
-        addIfAny(obstacles, applierError.lasting(now, startApplierSql(), System.nanoTime()));
+        problems.addAll(frequentResults.problems());
+        problems.addAll(slowResults.problems());
+        List<Problem> blockers = new ArrayList<>(frequentResults.blockers());
+        blockers.addAll(slowResults.blockers());
+        addIfAny(blockers, applierErrors.update(status, startApplierSql(), System.nanoTime()));
         ServerState state = ServerState.RUNNING;
         String detail = "";
-        DiskCanary.Trouble trouble = canary.trouble() == null ? disks.trouble() : canary.trouble();
-        String full = agentTurnedAway != null || now == null ? agentTurnedAway : full(now);
-        if (trouble != null) {
-            state = trouble.state();
-            detail = trouble.detail();
-        } else if (full != null) {
+        DiskCanary.DiskFailure failure = canary.failure() == null ? diskMonitor.failure() : canary.failure();
+        String limitMessage = agentRejection != null || status == null ? agentRejection : checkConnectionLimit(status);
+        if (failure != null) {
+            state = failure.state();
+            detail = failure.detail();
+        } else if (limitMessage != null) {
             state = ServerState.REFUSING;
-            detail = full;
+            detail = limitMessage;
         }
-        long nanos = System.nanoTime();
-        boolean follows = now != null && now.source() != null;
-        Observation seen = observation(
+        long nowNanos = System.nanoTime();
+        boolean hasSource = status != null && status.source() != null;
+        Observation observation = observation(
                         state,
                         detail,
                         server.instance(),
-                        answer,
-                        now,
-                        follows ? clock.lagMillis(nanos) : -1,
-                        follows ? clock.heardMillis(nanos) : -1,
-                        now == null || now.semiSync().acknowledgers() < 0 ? -1 : clock.waitingMillis(),
+                        probe,
+                        status,
+                        hasSource ? lagEstimator.lagMillis(nowNanos) : -1,
+                        hasSource ? lagEstimator.lastSeenMillis(nowNanos) : -1,
+                        status == null || status.semiSync().syncReplicas() < 0 ? -1 : lagEstimator.waitingMillis(),
                         problems,
-                        Fitness.UNKNOWN
-                                .withObstacles(obstacles)
-                                .withRefusesReaders(settled.areReadersRefused())
-                                .withSetup(setup))
-                .toldByServer(told);
-        return settled.isLastChoice() || started.isLastChoice() ? seen.withPriority(Observation.LAST_PRIORITY) : seen;
+                        Eligibility.UNKNOWN
+                                .withBlockers(blockers)
+                                .withRejectsReads(frequentResults.rejectsReads())
+                                .withConfig(config))
+                .withFullResponse(statusFresh);
+        return frequentResults.isLastResort() || slowResults.isLastResort()
+                ? observation.withPriority(Observation.LAST_PRIORITY)
+                : observation;
     }
 
     private Observation observation(
             ServerState state,
             String detail,
             String instance,
-            Probe answer,
-            @Nullable Replication now,
+            ProbeResult probe,
+            @Nullable ReplicaStatus status,
             long lagMillis,
-            long heardMillis,
+            long lastSeenMillis,
             long waitingMillis,
             List<Problem> problems,
-            Fitness fitness) {
+            Eligibility eligibility) {
         return new Observation(
-                        new ServerStatus(
-                                state, detail, instance, answer.serverId(), answer.version(), answer.writable()),
+                        new ServerStatus(state, detail, instance, probe.serverId(), probe.version(), probe.writable()),
                         new ReplicationStatus(
-                                now == null ? null : now.source(),
-                                now != null && now.input() == Replication.Input.RUNNING,
-                                now != null && now.applying(),
-                                now == null
-                                        ? answer.applied().toString()
-                                        : now.received().toString(),
-                                answer.applied().toString(),
+                                status == null ? null : status.source(),
+                                status != null && status.receiver() == ReplicaStatus.ReceiverState.RUNNING,
+                                status != null && status.isApplying(),
+                                status == null
+                                        ? probe.applied().toString()
+                                        : status.received().toString(),
+                                probe.applied().toString(),
                                 lagMillis,
-                                heardMillis),
-                        new Acknowledgements(
-                                now == null ? -1 : now.semiSync().acknowledgers(),
-                                now == null ? 0 : now.semiSync().acknowledgersRequired(),
+                                lastSeenMillis),
+                        new AckStatus(
+                                status == null ? -1 : status.semiSync().syncReplicas(),
+                                status == null ? 0 : status.semiSync().requiredAcks(),
                                 waitingMillis,
-                                now == null ? ReplicaConnections.UNKNOWN : replicas.last()),
-                        now != null && now.semiSync().acknowledging(),
+                                status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
+                        status != null && status.semiSync().replicaEnabled(),
                         problems)
-                .withFitness(SourceRefusal.fitness(answer, now, fitness, lostMillis()))
-                .droppingAtRestart(restartDrops());
+                .withEligibility(SourceErrorTracker.eligibility(probe, status, eligibility, lostMillis()))
+                .withDropsUnappliedOnRestart(dropsRelayLogOnRestart());
     }
 
-    private @Nullable String full(Replication now) {
-        turnedAway.saw(now.connections().refused());
-        return turnedAway.sentence(now.connections().open(), now.connections().limit());
+    private @Nullable String checkConnectionLimit(ReplicaStatus status) {
+        rejectedConnections.update(status.connections().rejected());
+        return rejectedConnections.message(
+                status.connections().open(), status.connections().limit());
     }
 
     static void addIfAny(List<Problem> problems, @Nullable Problem problem) {
@@ -1031,76 +1054,80 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     // Sessions for the commands.
 
-    private void keepLines() {
-        String warm = "";
+    private void runHousekeeping() {
+        String warmedInstance = "";
         long nextCheckNanos = System.nanoTime();
-        Endpoint source = null;
+        HostPort lastSource = null;
         while (!closed) {
-            ServerProcess server = watched.server();
-            if (server != null && answering && server.end() == null) {
-                boolean fresh = !warm.equals(server.instance());
-                long patience = fresh ? 20 * KEEP_LIMIT_NANOS : KEEP_LIMIT_NANOS;
+            ServerProcess server = monitor.server();
+            if (server != null && responsive && server.exitReason() == null) {
+                boolean newProcess = !warmedInstance.equals(server.instance());
+                long timeoutNanos = newProcess ? 20 * KEEPALIVE_TIMEOUT_NANOS : KEEPALIVE_TIMEOUT_NANOS;
                 try {
-                    for (Line line : List.of(fenceFirst, fenceSecond, command)) {
-                        line.keep(server, System.nanoTime() + patience);
+                    for (ReconnectingMysqlConnection connection :
+                            List.of(firstFenceConnection, secondFenceConnection, commandConnection)) {
+                        connection.keepAlive(server, System.nanoTime() + timeoutNanos);
                     }
-                    keepLoginsQuick(System.nanoTime() + CHECK_LIMIT_NANOS);
-                    learnMore(server);
-                    if (fresh) {
+                    warmLoginCache(System.nanoTime() + SLOW_CHECK_TIMEOUT_NANOS);
+                    refreshServerState(server);
+                    if (newProcess) {
                         warmUp();
-                        warm = server.instance();
+                        warmedInstance = server.instance();
                     }
-                    judge(server);
-                    Observation seen = watched.last();
-                    Endpoint now = seen == null ? null : seen.source();
-                    boolean another = !Objects.equals(now, source);
-                    source = now;
-                    if (fresh || another || slowChecks.incomplete() || System.nanoTime() - nextCheckNanos >= 0) {
-                        checkSettings(server);
-                        nextCheckNanos = System.nanoTime() + CHECK_NANOS;
+                    checkDynamicSettings(server);
+                    Observation observation = monitor.last();
+                    HostPort currentSource = observation == null ? null : observation.source();
+                    boolean sourceChanged = !Objects.equals(currentSource, lastSource);
+                    lastSource = currentSource;
+                    if (newProcess
+                            || sourceChanged
+                            || slowChecks.isIncomplete()
+                            || System.nanoTime() - nextCheckNanos >= 0) {
+                        runSlowChecks(server);
+                        nextCheckNanos = System.nanoTime() + SLOW_CHECK_INTERVAL_NANOS;
                     }
-                } catch (SqlProblem e) {
+                } catch (MysqlException e) {
                     LOG.debug("keeping sessions open", e);
-                    if (e.kind() == SqlProblem.Kind.LOST) {
-                        watch.recheck();
+                    if (e.kind() == MysqlException.Kind.LOST) {
+                        exitHandler.recheck();
                     }
                 }
             }
-            LockSupport.parkNanos(this, KEEP_NANOS);
+            LockSupport.parkNanos(this, HOUSEKEEPING_INTERVAL_NANOS);
         }
         frequentChecks.close();
         slowChecks.close();
     }
 
     /** Judges the server's settings. If the agent cannot log in, the earlier findings stay. */
-    private void judge(ServerProcess server) throws SqlProblem {
-        frequentChecks.begin(server);
+    private void checkDynamicSettings(ServerProcess server) throws MysqlException {
+        frequentChecks.startRound(server);
         try {
-            judge(frequentChecks);
-        } catch (SqlProblem e) {
-            if (e.kind() == SqlProblem.Kind.LOST) {
+            checkDynamicSettings(frequentChecks);
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.LOST) {
                 throw e;
             }
             // The slow checks report a rejected login.
             LOG.debug("judging the server's settings", e);
             return;
         }
-        Findings found = frequentChecks.findings();
-        disks.problems().forEach(found::problem);
-        if (watched.server() == server) {
-            judged = found;
+        ProblemCollector found = frequentChecks.findings();
+        diskMonitor.problems().forEach(found::addProblem);
+        if (monitor.server() == server) {
+            frequentFindings = found;
         }
     }
 
-    private void learnMore(ServerProcess server) throws SqlProblem {
-        long deadline = System.nanoTime() + CHECK_LIMIT_NANOS;
+    private void refreshServerState(ServerProcess server) throws MysqlException {
+        long deadline = System.nanoTime() + SLOW_CHECK_TIMEOUT_NANOS;
         try {
-            learn(server, deadline);
-            if (!replacing()) {
-                others.look(server, adopted, deadline);
+            refreshMetadata(server, deadline);
+            if (!isRebuilding()) {
+                unmanagedChannels.probe(server, adopted, deadline);
             }
-        } catch (SqlProblem e) {
-            if (e.kind() == SqlProblem.Kind.LOST) {
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.LOST) {
                 throw e;
             }
             // Mostly commits wait, or a privilege is missing. The checks that follow report that, and must still run.
@@ -1109,61 +1136,63 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** Notes that, from now on, commits wait for as many acknowledgements as this agent has set. */
-    final void acknowledgersSet() {
-        switchedOff.forget();
-        copyJam.forget();
+    final void onRequiredAcksSet() {
+        driftDetector.reset();
+        cloneResolver.cancelRestore();
     }
 
     /** Notes that the group's own input was stopped, or acknowledging was switched: an operator's channels must be kept going. */
-    final void disturbedOthers() {
-        if (others.disturb()) {
-            LockSupport.unpark(keeper);
+    final void scheduleChannelRestart() {
+        if (unmanagedChannels.requestRestart()) {
+            LockSupport.unpark(housekeeper);
         }
     }
 
-    final OtherChannels others() {
-        return others;
+    final UnmanagedChannels unmanagedChannels() {
+        return unmanagedChannels;
     }
 
     /** Checks the settings on a session of its own: these statements are slower than the ones that everything else waits for. */
-    private void checkSettings(ServerProcess server) throws SqlProblem {
+    private void runSlowChecks(ServerProcess server) throws MysqlException {
         boolean mariadb = this instanceof MariadbEngine;
-        slowChecks.begin(server);
+        slowChecks.startRound(server);
         try {
-            slowChecks.advisory(
+            slowChecks.runAdvisory(
                     "durability settings",
-                    (session, deadline, found) -> found.problems().addAll(check(session, deadline)));
-            slowChecks.advisory(
+                    (session, deadline, found) -> found.problems().addAll(checkDurability(session, deadline)));
+            slowChecks.runAdvisory(
                     "security settings",
                     (session, deadline, found) ->
-                            found.problems().addAll(Weaknesses.of(settings, mariadb, session, deadline)));
-            slowChecks.advisory(
+                            found.problems().addAll(SecurityChecks.run(settings, mariadb, session, deadline)));
+            slowChecks.runAdvisory(
                     "init_file",
-                    (session, deadline, found) ->
-                            InitFile.judge(session.run(InitFile.SQL, deadline).get(0), found.problems()));
-            slowChecks.advisory(
+                    (session, deadline, found) -> InitFileCheck.check(
+                            session.run(InitFileCheck.SQL, deadline).get(0), found.problems()));
+            slowChecks.runAdvisory(
                     "directories",
-                    (session, deadline, found) -> Directories.watch(
-                            session.run(Directories.SQL, deadline).get(0), disks));
-            judgeStart(slowChecks);
-            Setup present = checkAccountsAndTables(mariadb);
-            if (watched.server() == server) {
-                checkLogin = null;
-                judgedStart = slowChecks.findings();
-                if (present != null) {
+                    (session, deadline, found) -> ServerDirectories.watch(
+                            session.run(ServerDirectories.SQL, deadline).get(0), diskMonitor));
+            checkStaticSettings(slowChecks);
+            ConfigSnapshot snapshot = checkAccountsAndTables(mariadb);
+            if (monitor.server() == server) {
+                loginProblem = null;
+                slowFindings = slowChecks.findings();
+                if (snapshot != null) {
                     // Each agent looks at its own time: what has just changed, replicas may not have been asked for
                     // yet.
-                    setup = setupBefore == null ? present : present.settledSince(setupBefore);
-                    setupBefore = present;
+                    config = previousConfig == null ? snapshot : snapshot.settledSince(previousConfig);
+                    previousConfig = snapshot;
                 }
             }
-        } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.REFUSED || tooManyConnections(e)) {
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REFUSED || isTooManyConnections(e)) {
                 throw e;
             }
             LOG.debug("checking the server's settings", e);
-            if (watched.server() == server) {
-                checkLogin = SqlProblem.OF_ACCOUNTS.contains(e.code()) ? loginRejected(e) : queryFailed("settings", e);
+            if (monitor.server() == server) {
+                loginProblem = MysqlException.ACCOUNT_ERRORS.contains(e.code())
+                        ? loginRejected(e)
+                        : queryFailed("settings", e);
             }
         } finally {
             // Each round also tests that the agent can still log in.
@@ -1172,55 +1201,57 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** Returns the setup that the masters compare; null if the accounts could not be read completely. */
-    private @Nullable Setup checkAccountsAndTables(boolean mariadb) throws SqlProblem {
-        Accounts accounts = new Accounts(settings, mariadb);
-        Tables tables = new Tables(settings.dataDirectory(), mariadb);
-        boolean complete = slowChecks.advisory("accounts", (session, deadline, found) -> {
+    private @Nullable ConfigSnapshot checkAccountsAndTables(boolean mariadb) throws MysqlException {
+        AccountChecks accounts = new AccountChecks(settings, mariadb);
+        TableChecks tables = new TableChecks(settings.dataDirectory(), mariadb);
+        boolean complete = slowChecks.runAdvisory("accounts", (session, deadline, found) -> {
             accounts.read(session.run(accounts.sql(), deadline).get(0), session.serverVersion());
             found.problems().addAll(accounts.problems());
         });
-        if (complete && accounts.seesOthers()) {
-            complete = slowChecks.advisory("roles", (session, deadline, found) -> {
-                int known = accounts.problems().size();
+        if (complete && accounts.canSeeAccounts()) {
+            complete = slowChecks.runAdvisory("roles", (session, deadline, found) -> {
+                int knownCount = accounts.problems().size();
                 accounts.readRoles(session.run(accounts.rolesSql(), deadline));
-                accounts.problems().stream().skip(known).forEach(found::problem);
+                accounts.problems().stream().skip(knownCount).forEach(found::addProblem);
             });
         }
         // Without SELECT ON mysql.* the check of the accounts has reported that privilege.
-        if (!complete || accounts.seesOthers()) {
-            slowChecks.advisory(
+        if (!complete || accounts.canSeeAccounts()) {
+            slowChecks.runAdvisory(
                     "tables",
-                    (session, deadline, found) -> tables.judge(session.run(tables.sql(), deadline), found.problems()));
+                    (session, deadline, found) -> tables.check(session.run(tables.sql(), deadline), found.problems()));
         }
-        return complete ? tables.addTo(accounts.setup()) : null;
+        return complete ? tables.addTo(accounts.configSnapshot()) : null;
     }
 
-    private Problem loginRejected(SqlProblem e) {
+    private Problem loginRejected(MysqlException e) {
         return Problem.warning(
                 ProblemCode.AGENT_LOGIN_REJECTED,
                 "The server rejects new logins of the agent (" + e.getMessage()
                         + "). After a restart the agent could not enable writes.",
-                e.code() == SqlProblem.ACCESS_DENIED
+                e.code() == MysqlException.ACCESS_DENIED
                         ? "Correct " + settings.credentialsFile() + " and restart the agent."
                         : "On the primary, run: ALTER USER "
-                                + quoted(settings.agent().user())
+                                + quote(settings.agent().user())
                                 + "@'localhost' PASSWORD EXPIRE NEVER ACCOUNT UNLOCK");
     }
 
     /** The settings that can't be changed while the server runs. */
-    private static final Set<String> OF_START = Set.of("relay_log_recovery", "skip_replica_start", "init_rpl_role");
+    private static final Set<String> STATIC_VARIABLES =
+            Set.of("relay_log_recovery", "skip_replica_start", "init_rpl_role");
 
     /** Adds a problem where a setting isn't as it must be. */
-    static void must(List<Problem> problems, Rows variables, String name, String value, String otherwise) {
-        String is = variables.named(name);
+    static void checkVariable(
+            List<Problem> problems, QueryResult variables, String name, String expected, String consequence) {
+        String actual = variables.variable(name);
         String setting = name.toLowerCase(Locale.ROOT);
-        if (!is.isEmpty() && !is.equalsIgnoreCase(value)) {
+        if (!actual.isEmpty() && !actual.equalsIgnoreCase(expected)) {
             problems.add(Problem.warning(
                     ProblemCode.UNSAFE_SERVER_SETTING,
-                    setting + " is " + is + " (must be " + value + "). " + otherwise,
-                    OF_START.contains(setting)
-                            ? Findings.configure(setting + "=" + value)
-                            : "Update the configuration file and run: SET GLOBAL " + setting + "=" + value));
+                    setting + " is " + actual + " (must be " + expected + "). " + consequence,
+                    STATIC_VARIABLES.contains(setting)
+                            ? ProblemCollector.configRemedy(setting + "=" + expected)
+                            : "Update the configuration file and run: SET GLOBAL " + setting + "=" + expected));
         }
     }
 
@@ -1233,17 +1264,17 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
     }
 
     /** The problem of a failed status query. Only a missing privilege has a known remedy; other errors name their own cause. */
-    private Problem queryFailed(String what, SqlProblem e) {
-        String message = "The agent cannot read the server's " + what + " (" + e.getMessage() + ").";
-        return NO_PRIVILEGES.contains(e.code())
-                ? Problem.warning(ProblemCode.MISSING_PRIVILEGES, message, "Run: " + grant())
+    private Problem queryFailed(String subject, MysqlException e) {
+        String message = "The agent cannot read the server's " + subject + " (" + e.getMessage() + ").";
+        return PRIVILEGE_ERRORS.contains(e.code())
+                ? Problem.warning(ProblemCode.MISSING_PRIVILEGES, message, "Run: " + grantSql())
                 : Problem.warning(
                         ProblemCode.SERVER_QUERY_FAILED, message, "If this persists, check the server's error log.");
     }
 
     /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
     private void warmUp() {
-        reset.count();
+        connectionReset.count();
     }
 
     /**
@@ -1251,13 +1282,13 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      *
      * @param step the step's name in the log
      */
-    final boolean attempt(String step, boolean first, ServerProcess server, String sql, long deadline) {
-        return attempt(step, first, server, new ResumableQuery(sql), deadline);
+    final boolean attempt(String step, boolean useFirst, ServerProcess server, String sql, long deadline) {
+        return attempt(step, useFirst, server, new ResumableQuery(sql), deadline);
     }
 
     /** The same for a query that the caller may attempt again. */
-    final boolean attempt(String step, boolean first, ServerProcess server, ResumableQuery query, long deadline) {
-        return insist(step, first, server, query, deadline, Patience.NONE);
+    final boolean attempt(String step, boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+        return attemptWithRetries(step, useFirst, server, query, deadline, GracePeriod.NONE);
     }
 
     /**
@@ -1265,45 +1296,55 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      *
      * @param deadline the attempt lasts at least until then, whatever patience is left
      */
-    final boolean insist(
-            String step, boolean first, ServerProcess server, ResumableQuery query, long deadline, Patience patience) {
+    final boolean attemptWithRetries(
+            String step,
+            boolean useFirst,
+            ServerProcess server,
+            ResumableQuery query,
+            long deadline,
+            GracePeriod gracePeriod) {
         long start = System.nanoTime();
-        SqlProblem problem = tell(first, server, query, deadline);
-        while (problem != null && patience.leftNanos() > 0 && server.look() == null) {
-            if (problem.kind() != SqlProblem.Kind.NO_ANSWER) {
-                LockSupport.parkNanos(ASK_AGAIN_NANOS);
+        MysqlException error = runFenceQuery(useFirst, server, query, deadline);
+        while (error != null && gracePeriod.remainingNanos() > 0 && server.pollExit() == null) {
+            if (error.kind() != MysqlException.Kind.NO_ANSWER) {
+                LockSupport.parkNanos(RETRY_DELAY_NANOS);
             }
-            problem = tell(first, server, query, System.nanoTime() + Math.min(PATIENT_NANOS, patience.leftNanos()));
+            error = runFenceQuery(
+                    useFirst,
+                    server,
+                    query,
+                    System.nanoTime() + Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos()));
         }
         long micros = (System.nanoTime() - start) / 1_000;
-        if (problem == null) {
+        if (error == null) {
             LOG.info("{}: done in {} us", step, micros);
         } else {
-            LOG.warn("{}: {} after {} us", step, problem.getMessage(), micros);
+            LOG.warn("{}: {} after {} us", step, error.getMessage(), micros);
         }
-        return problem == null;
+        return error == null;
     }
 
-    private @Nullable SqlProblem tell(boolean first, ServerProcess server, ResumableQuery query, long deadline) {
-        Line line = first ? fenceFirst : fenceSecond;
+    private @Nullable MysqlException runFenceQuery(
+            boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+        ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
         try {
-            if (line.taken()) {
+            if (connection.isInUse()) {
                 // By this agent's own work, which is no disobedience of the server's.
-                try (Line another = new Line(settings)) {
-                    another.run(server, query, deadline);
+                try (ReconnectingMysqlConnection tempConnection = new ReconnectingMysqlConnection(settings)) {
+                    tempConnection.run(server, query, deadline);
                     return null;
                 }
             }
             try {
-                line.run(server, query, deadline);
-            } catch (SqlProblem e) {
-                if (e.kind() != SqlProblem.Kind.LOST || server.look() != null) {
+                connection.run(server, query, deadline);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.LOST || server.pollExit() != null) {
                     throw e;
                 }
-                line.run(server, query, deadline);
+                connection.run(server, query, deadline);
             }
             return null;
-        } catch (SqlProblem e) {
+        } catch (MysqlException e) {
             return e;
         }
     }
@@ -1312,29 +1353,29 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * Checks the lease one last time before writes open, after ending any outstanding fence statement. Such a statement may still wait
      * in the server for unacknowledged commits. Opening releases those, and the statement would then close the server again.
      */
-    final void requirePermission(Promotion promotion, BooleanSupplier permitted, long deadline) throws EngineException {
-        String aim = "ending an earlier fence's statement";
-        for (Line line : List.of(fenceFirst, fenceSecond)) {
-            if (line.outstanding()) {
-                run(aim, "KILL QUERY " + line.connectionId(), deadline);
+    final void requireLease(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
+        String operation = "ending an earlier fence's statement";
+        for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
+            if (connection.isPending()) {
+                run(operation, "KILL QUERY " + connection.connectionId(), deadline);
                 try {
-                    line.settle(server(), deadline);
-                } catch (SqlProblem e) {
-                    throw failed(aim, e);
+                    connection.drainPending(server(), deadline);
+                } catch (MysqlException e) {
+                    throw failure(operation, e);
                 }
             }
         }
         // After that: a fence that began meanwhile has taken the permission away.
-        if (!permitted.getAsBoolean()) {
+        if (!leaseValid.getAsBoolean()) {
             throw new EngineException(
-                    "writes stay closed: the permission of epoch " + promotion.epoch() + " has run out");
+                    "writes stay closed: the permission of epoch " + request.epoch() + " has run out");
         }
     }
 
-    final @Nullable List<Rows> ask(String step, ServerProcess server, String sql, long deadline) {
+    final @Nullable List<QueryResult> queryOrNull(String step, ServerProcess server, String sql, long deadline) {
         try {
-            return fenceSecond.run(server, sql, deadline);
-        } catch (SqlProblem e) {
+            return secondFenceConnection.run(server, sql, deadline);
+        } catch (MysqlException e) {
             LOG.warn("{}: {}", step, e.getMessage());
             return null;
         }
@@ -1344,12 +1385,12 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * Cuts clients' sessions on a server that makes no progress with what it must apply before it opens or follows another source. This
      * avoids offline_mode, which also cuts the server's new replicas and spares a backup's account.
      */
-    final void cutSessions(long deadline) throws EngineException {
+    final void disconnectReaders(long deadline) throws EngineException {
         // Not on the command session, which may be waiting for one of these clients.
         String step = "cutting clients, of whom one may hold up replication";
         try {
-            LOG.warn("{}: {} sessions", step, jam.cutAll(fenceSecond, server(), deadline));
-        } catch (SqlProblem e) {
+            LOG.warn("{}: {} sessions", step, writeResolver.disconnectAll(secondFenceConnection, server(), deadline));
+        } catch (MysqlException e) {
             LOG.warn("{}: {}", step, e.getMessage());
         }
     }
@@ -1358,40 +1399,42 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * As {@link #tryRun}, for statements that stop a replication thread. They wait for an applier that a reader's lock blocks, so the
      * clients are disconnected if no response has arrived after a second.
      */
-    final List<Rows> tryRunPastReaders(ResumableQuery query, long deadline) throws EngineException, SqlProblem {
+    final List<QueryResult> tryRunEvictingReaders(ResumableQuery query, long deadline)
+            throws EngineException, MysqlException {
         try {
-            return tryRun(query, Math.min(deadline, System.nanoTime() + Standstill.READERS_NANOS));
-        } catch (SqlProblem e) {
-            if (e.kind() != SqlProblem.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
+            return tryRun(query, Math.min(deadline, System.nanoTime() + ApplierStallDetector.STALL_TIMEOUT_NANOS));
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
                 throw e;
             }
         }
-        cutSessions(deadline);
+        disconnectReaders(deadline);
         return tryRun(query, deadline);
     }
 
-    /** As {@link #tryRunPastReaders}; the message of a failure begins with {@code aim}. */
-    final void runPastReaders(String aim, String sql, long deadline) throws EngineException {
+    /** As {@link #tryRunEvictingReaders}; the message of a failure begins with {@code operation}. */
+    final void runEvictingReaders(String operation, String sql, long deadline) throws EngineException {
         try {
-            tryRunPastReaders(new ResumableQuery(sql), deadline);
-        } catch (SqlProblem e) {
-            throw failed(aim, e);
+            tryRunEvictingReaders(new ResumableQuery(sql), deadline);
+        } catch (MysqlException e) {
+            throw failure(operation, e);
         }
     }
 
     /** Waits for a statement that an earlier command left running. A reader may block it, and with it every later command. */
-    final void awaitEarlierStatement(String aim, long deadline) throws EngineException {
-        if (command.outstanding()) {
-            runPastReaders(aim, "DO 0", deadline);
+    final void awaitPendingStatement(String operation, long deadline) throws EngineException {
+        if (commandConnection.isPending()) {
+            runEvictingReaders(operation, "DO 0", deadline);
         }
     }
 
     @Override
-    public final int disconnectClients(Duration limit) throws EngineException {
+    public final int disconnectClients(Duration timeout) throws EngineException {
         try {
-            return jam.cutApplications(command, server(), System.nanoTime() + limit.toNanos());
-        } catch (SqlProblem e) {
-            throw failed("disconnecting the clients of a former primary", e);
+            return writeResolver.disconnectApplications(
+                    commandConnection, server(), System.nanoTime() + timeout.toNanos());
+        } catch (MysqlException e) {
+            throw failure("disconnecting the clients of a former primary", e);
         }
     }
 
@@ -1402,65 +1445,65 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
 
     /** Kills the server process that commands go to. */
     final ServerProcess server() throws EngineException {
-        return watched.living();
+        return monitor.requireAlive();
     }
 
     /** The process that a fence is for; null where it has ended. */
     final @Nullable ServerProcess fenceTarget() throws EngineException {
-        ServerProcess known = watched.reached("fencing");
-        if (known.look() != null) {
+        ServerProcess current = monitor.requireKnown("fencing");
+        if (current.pollExit() != null) {
             return null;
         }
-        long deadline = System.nanoTime() + FENCE_LOGIN_NANOS;
-        for (Line line : List.of(fenceFirst, fenceSecond)) {
+        long deadline = System.nanoTime() + FENCE_LOGIN_TIMEOUT_NANOS;
+        for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
             // Mostly they are open. Where this process has only just started, its own login mustn't pass for a server
             // that doesn't obey.
             try {
-                line.open(known, deadline);
-            } catch (SqlProblem e) {
+                connection.open(current, deadline);
+            } catch (MysqlException e) {
                 LOG.debug("opening a session for a fence", e);
             }
         }
-        return known;
+        return current;
     }
 
     /**
      * Kills a server that may be taking writes, as a fence's last step. A server that was last seen closed, such as a starting one, is
      * spared. Slowness is no reason to kill it, and its fence is requested again.
      */
-    final void killUnlessClosed(ServerProcess target, String why) throws EngineException {
-        watched.openings().spareIfClosed(why);
-        kill(target, why);
+    final void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
+        monitor.writability().throwIfFenced(reason);
+        kill(target, reason);
     }
 
-    final void kill(ServerProcess target, String why) throws EngineException {
-        watch.kill(target, why);
+    final void kill(ServerProcess target, String reason) throws EngineException {
+        exitHandler.kill(target, reason);
     }
 
     final int resetConnections() {
-        return reset.reset();
+        return connectionReset.reset();
     }
 
     /** Ends the connections that the server has opened to that port elsewhere; -1 where the agent can't. */
     final int resetOutgoing(int port, ServerProcess server) {
-        int count = reset.resetOutgoing(port, server);
+        int count = connectionReset.resetOutgoing(port, server);
         if (count > 0) {
             LOG.info("changing the server: {} of its connections to port {} are reset", count, port);
         }
         return count;
     }
 
-    final boolean resets() {
-        return reset.unavailable() == null;
+    final boolean canResetConnections() {
+        return connectionReset.unavailable() == null;
     }
 
-    /** Runs statements of a command; failure is a sentence that begins with {@code aim}. */
-    final List<Rows> run(String aim, String sql, long deadline) throws EngineException {
+    /** Runs statements of a command; failure is a sentence that begins with {@code operation}. */
+    final List<QueryResult> run(String operation, String sql, long deadline) throws EngineException {
         ServerProcess server = server();
         try {
-            return command.run(server, sql, deadline);
-        } catch (SqlProblem e) {
-            throw failed(aim, e);
+            return commandConnection.run(server, sql, deadline);
+        } catch (MysqlException e) {
+            throw failure(operation, e);
         }
     }
 
@@ -1468,169 +1511,175 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
      * As {@link #run}, for a statement during which the server is known to answer nobody for up to a second: that doesn't
      * count as hung.
      */
-    final void runHeldUp(String aim, String sql, long deadline) throws EngineException {
-        heldUp.incrementAndGet();
+    final void runExpectingStall(String operation, String sql, long deadline) throws EngineException {
+        stallingCommands.incrementAndGet();
         try {
-            run(aim, sql, deadline);
+            run(operation, sql, deadline);
         } finally {
-            heldUp.decrementAndGet();
+            stallingCommands.decrementAndGet();
         }
     }
 
     /** Throws where commits don't wait for so many acknowledgements. */
-    final void expectAcknowledgers(String aim, int before, long deadline) throws EngineException {
-        int now = freshReplication(aim, deadline).semiSync().acknowledgersRequired();
-        if (now != before) {
-            throw new EngineException(aim + ": commits wait for " + now + " (must be " + before
+    final void verifyRequiredAcks(String operation, int expectedAcks, long deadline) throws EngineException {
+        int actualAcks = queryReplication(operation, deadline).semiSync().requiredAcks();
+        if (actualAcks != expectedAcks) {
+            throw new EngineException(operation + ": commits wait for " + actualAcks + " (must be " + expectedAcks
                     + " still): somebody else has changed it");
         }
     }
 
     /** As {@link #run}, with the server's own error left to the caller. */
-    final List<Rows> tryRun(String sql, long deadline) throws EngineException, SqlProblem {
-        return command.run(server(), sql, deadline);
+    final List<QueryResult> tryRun(String sql, long deadline) throws EngineException, MysqlException {
+        return commandConnection.run(server(), sql, deadline);
     }
 
     /** The same for a query whose response the caller awaits in several intervals. */
-    final List<Rows> tryRun(ResumableQuery query, long deadline) throws EngineException, SqlProblem {
-        return command.run(server(), query, deadline);
+    final List<QueryResult> tryRun(ResumableQuery query, long deadline) throws EngineException, MysqlException {
+        return commandConnection.run(server(), query, deadline);
     }
 
     /** As {@link #tryRun}, on a session that may be held up for a minute: other commands don't wait for it. */
-    final List<Rows> trySlow(String sql, long deadline) throws EngineException, SqlProblem {
-        return slow.run(server(), sql, deadline);
+    final List<QueryResult> tryRunSlow(String sql, long deadline) throws EngineException, MysqlException {
+        return slowConnection.run(server(), sql, deadline);
     }
 
-    final EngineException failed(String aim, SqlProblem e) {
-        if (e.kind() == SqlProblem.Kind.LOST) {
-            watch.recheck();
+    final EngineException failure(String operation, MysqlException e) {
+        if (e.kind() == MysqlException.Kind.LOST) {
+            exitHandler.recheck();
         }
-        String mend = e.code() == NO_PRIVILEGE ? "; the agent's account needs: " + grant() : "";
-        return new EngineException(aim + ": " + e.getMessage() + mend, e);
+        String remedy = e.code() == MISSING_PRIVILEGE ? "; the agent's account needs: " + grantSql() : "";
+        return new EngineException(operation + ": " + e.getMessage() + remedy, e);
     }
 
-    /** The statements of a whole probe, which a command can append to its own; {@link #fresh} and {@link #seen} read their results. */
-    final String lookSql() {
+    /** The statements of a whole probe, which a command can append to its own; {@link #updateReplication} and {@link #toObservation} read their results. */
+    final String fullProbeSql() {
         return probeSql() + ";" + replicationSql();
     }
 
     /** Probes replication anew for a command. */
-    final Replication freshReplication(String aim, long deadline) throws EngineException {
-        return fresh(run(aim, lookSql(), deadline), 0);
+    final ReplicaStatus queryReplication(String operation, long deadline) throws EngineException {
+        return updateReplication(run(operation, fullProbeSql(), deadline), 0);
     }
 
     /**
-     * The replication state in the results of {@link #lookSql}.
+     * The replication state in the results of {@link #fullProbeSql}.
      *
-     * @param from the index of the first of those results
+     * @param offset the index of the first of those results
      */
-    final Replication fresh(List<Rows> results, int from) {
-        Replication now = readReplication(
-                results.subList(from + 1, results.size()),
-                readProbe(results.get(from)).applied());
-        replication = now;
-        return now;
+    final ReplicaStatus updateReplication(List<QueryResult> results, int offset) {
+        ReplicaStatus status = parseReplication(
+                results.subList(offset + 1, results.size()),
+                parseProbe(results.get(offset)).applied());
+        lastStatus = status;
+        return status;
     }
 
     /**
-     * The observation that a command got from {@link #lookSql}. A command can't judge the server's condition, so that comes from the
+     * The observation that a command got from {@link #fullProbeSql}. A command can't judge the server's condition, so that comes from the
      * newest probe. Null if that probe was of another process, or found the server not running.
      */
-    final @Nullable Observation seen(ServerProcess server, List<Rows> results, int from) {
-        Observation before = watched.lastRunning(server.instance());
-        if (before == null) {
+    final @Nullable Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
+        Observation previous = monitor.lastRunning(server.instance());
+        if (previous == null) {
             return null;
         }
-        return withWarning(observation(
-                        before.state(),
-                        before.detail(),
-                        before.instance(),
-                        readProbe(results.get(from)),
-                        fresh(results, from),
-                        before.lagMillis(),
-                        before.sourceHeardMillis(),
-                        before.waitingMillis(),
-                        before.problems(),
-                        before.fitness())
-                .toldByServer(true));
+        return withRebuildProblem(observation(
+                        previous.state(),
+                        previous.detail(),
+                        previous.instance(),
+                        parseProbe(results.get(offset)),
+                        updateReplication(results, offset),
+                        previous.lagMillis(),
+                        previous.sourceLastSeenMillis(),
+                        previous.waitingMillis(),
+                        previous.problems(),
+                        previous.eligibility())
+                .withFullResponse(true));
     }
 
     /** True if the newest probe showed everything up to the position as applied. That stays true for the same process. */
-    final boolean hasApplied(String upTo) {
-        Observation seen = watched.last();
-        ServerProcess server = watched.server();
-        PositionKind kind = traits().positionKind();
-        return seen != null
+    final boolean hasApplied(String target) {
+        Observation observation = monitor.last();
+        ServerProcess server = monitor.server();
+        PositionKind kind = capabilities().positionKind();
+        return observation != null
                 && server != null
-                && seen.instance().equals(server.instance())
-                && kind.parse(seen.applied()).covers(kind.parse(upTo));
+                && observation.instance().equals(server.instance())
+                && kind.parse(observation.applied()).covers(kind.parse(target));
     }
 
     /**
      * True if enough replicas are attached already, such as the replica that goes ahead in a planned switch. The first write then waits
      * for no other replica, so {@link #NEW_BINARY_LOG} isn't needed.
      */
-    static boolean followed(@Nullable Replication before, Promotion promotion) {
-        return before != null
-                && promotion.acknowledgers() > 0
-                && before.semiSync().acknowledgers() >= promotion.acknowledgers();
+    static boolean hasEnoughSyncReplicas(@Nullable ReplicaStatus status, PromoteRequest request) {
+        return status != null
+                && request.requiredAcks() > 0
+                && status.semiSync().syncReplicas() >= request.requiredAcks();
     }
 
     /** True if the server still receives, as it does from the drained primary in a planned switch. */
-    static boolean receives(@Nullable Replication before) {
-        return before != null && before.input() != Replication.Input.STOPPED;
+    static boolean isReceiving(@Nullable ReplicaStatus status) {
+        return status != null && status.receiver() != ReplicaStatus.ReceiverState.STOPPED;
     }
 
     /** The newest replication state; null before the first probe. */
-    final @Nullable Replication lastReplication() {
-        return replication;
+    final @Nullable ReplicaStatus lastReplication() {
+        return lastStatus;
     }
 
     /** True if the newest probe found a source on the group's own channel. */
     final boolean hasSource() {
-        Replication now = replication;
-        return now != null && now.source() != null;
+        ReplicaStatus status = lastStatus;
+        return status != null && status.source() != null;
     }
 
     /** How long ago the source was heard, in ms; -1 where it never was. */
-    final long sourceHeardMillis() {
-        return clock.heardMillis(System.nanoTime());
+    final long sourceLastSeenMillis() {
+        return lagEstimator.lastSeenMillis(System.nanoTime());
     }
 
-    final List<Rows> runStatus(ServerProcess server, String sql, long deadline) throws SqlProblem {
-        return status.run(server, sql, deadline);
+    final List<QueryResult> runStatusQuery(ServerProcess server, String sql, long deadline) throws MysqlException {
+        return statusConnection.run(server, sql, deadline);
     }
 
     /** Runs statements on a session that only the thread that judges settings waits for. */
-    final List<Rows> runBeside(ServerProcess server, String sql, long deadline) throws SqlProblem {
-        return judging.run(server, sql, deadline);
+    final List<QueryResult> runCheckQuery(ServerProcess server, String sql, long deadline) throws MysqlException {
+        return checkConnection.run(server, sql, deadline);
     }
 
     final MysqlSettings settings() {
         return settings;
     }
 
-    static String quoted(String text) {
+    static String quote(String text) {
         return "'" + text.replace("\\", "\\\\").replace("'", "''") + "'";
     }
 
     @Override
     public final void close() {
         closed = true;
-        closeMore();
-        copyJam.close();
-        watch.close();
-        LockSupport.unpark(keeper);
+        onClose();
+        cloneResolver.close();
+        exitHandler.close();
+        LockSupport.unpark(housekeeper);
         canary.close();
-        disks.close();
-        for (Line line : List.of(status, command, slow, judging, fenceFirst, fenceSecond)) {
-            line.close();
+        diskMonitor.close();
+        for (ReconnectingMysqlConnection connection : List.of(
+                statusConnection,
+                commandConnection,
+                slowConnection,
+                checkConnection,
+                firstFenceConnection,
+                secondFenceConnection)) {
+            connection.close();
         }
-        others.close();
-        asking.drop();
-        reset.close();
+        unmanagedChannels.close();
+        serverProbe.disconnect();
+        connectionReset.close();
         try {
-            keeper.join(2_000);
+            housekeeper.join(2_000);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

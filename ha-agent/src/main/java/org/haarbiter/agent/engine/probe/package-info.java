@@ -1,4 +1,4 @@
-/** The routine that probes a server, for all engines. An engine gives the {@link Question} and reads the answer. */
+/** The routine that probes a server, for all engines. An engine gives the {@link ServerProbe} and reads the answer. */
 @NullMarked
 package org.haarbiter.agent.engine.probe;
 

@@ -10,8 +10,8 @@ import javax.crypto.Mac;
 import javax.crypto.SecretKeyFactory;
 import javax.crypto.spec.PBEKeySpec;
 import javax.crypto.spec.SecretKeySpec;
-import org.haarbiter.words.Release;
-import org.haarbiter.words.Setup;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.ServerVersion;
 
 /**
  * The accounts that clients may use, as digests. Servers don't replicate accounts, so the next primary may lack one or have another
@@ -26,45 +26,45 @@ final class AccountDigests {
     private static final int ROUNDS = 100_000;
     private static final int DIGEST_BYTES = 2;
 
-    private String keyed = "";
+    private String keyPassword = "";
     private byte[] key = SALT;
 
     /**
      * Digests of the enabled accounts.
      *
-     * @param list the accounts, each as {@code ACL LIST} has it
-     * @param own accounts that no client uses; the default account is never among them
+     * @param aclLines the accounts, each as {@code ACL LIST} has it
+     * @param internalAccounts accounts that no client uses; the default account is never among them
      * @param version the server's version: another version may write the same account in another way
      * @param password the password that replicas log in with; empty for none, and then passwords aren't compared
      */
-    Setup digests(List<String> list, List<String> own, String version, String password) {
-        if (!password.equals(keyed)) {
-            key = password.isEmpty() ? SALT : stretched(password);
-            keyed = password;
+    ConfigSnapshot digests(List<String> aclLines, List<String> internalAccounts, String version, String password) {
+        if (!password.equals(keyPassword)) {
+            key = password.isEmpty() ? SALT : deriveKey(password);
+            keyPassword = password;
         }
         TreeMap<String, String> digests = new TreeMap<>();
-        for (String line : list) {
-            List<String> words = new ArrayList<>(List.of(line.split(" ", -1)));
-            String name = words.size() < 3 ? "" : words.get(1);
-            if (words.contains("on") && (name.equals("default") || !own.contains(name))) {
-                digests.put(name, digest(canonical(words, !password.isEmpty())));
+        for (String line : aclLines) {
+            List<String> tokens = new ArrayList<>(List.of(line.split(" ", -1)));
+            String name = tokens.size() < 3 ? "" : tokens.get(1);
+            if (tokens.contains("on") && (name.equals("default") || !internalAccounts.contains(name))) {
+                digests.put(name, digest(canonical(tokens, !password.isEmpty())));
             }
         }
-        return Setup.ofAccounts(Release.of(version) + "/" + digest("kind"), digests, this::digest);
+        return ConfigSnapshot.ofAccounts(ServerVersion.of(version) + "/" + digest("kind"), digests, this::digest);
     }
 
     /**
      * An account's rules in a canonical order. The order of categories matters, that of passwords doesn't. Redis 7.0 lists single
      * commands in another order after each start.
      */
-    private static String canonical(List<String> words, boolean withPasswords) {
+    private static String canonical(List<String> tokens, boolean withPasswords) {
         List<String> passwords =
-                words.stream().filter(word -> word.startsWith("#")).sorted().toList();
-        List<String> commands = words.stream()
-                .filter(word -> word.matches("[+-][^@].*"))
+                tokens.stream().filter(token -> token.startsWith("#")).sorted().toList();
+        List<String> commands = tokens.stream()
+                .filter(token -> token.matches("[+-][^@].*"))
                 .sorted()
                 .toList();
-        List<String> rest = new ArrayList<>(words);
+        List<String> rest = new ArrayList<>(tokens);
         rest.removeAll(passwords);
         rest.removeAll(commands);
         return String.join(" ", rest) + " " + String.join(" ", commands)
@@ -81,7 +81,7 @@ final class AccountDigests {
         }
     }
 
-    private static byte[] stretched(String password) {
+    private static byte[] deriveKey(String password) {
         try {
             return SecretKeyFactory.getInstance("PBKDF2With" + ALGORITHM)
                     .generateSecret(new PBEKeySpec(password.toCharArray(), SALT, ROUNDS, 256))

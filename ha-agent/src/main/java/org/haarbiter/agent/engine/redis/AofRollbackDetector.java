@@ -12,10 +12,10 @@ import java.util.List;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.agent.engine.disk.Durable;
-import org.haarbiter.words.Position;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.PriorPosition;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,7 +33,7 @@ final class AofRollbackDetector {
     private static final long STREAM_BYTES_PER_AOF_BYTE = 3;
 
     /** Pings advance the offset without a write. The record is saved again once they have added this many bytes. */
-    private static final long UNSAVED_BYTES = 512;
+    private static final long MAX_UNSAVED_BYTES = 512;
 
     /** With {@code appendfsync everysec}, a power cut can take what was appended in this time. */
     private static final long UNFLUSHED_NANOS = 2_000_000_000L;
@@ -67,7 +67,7 @@ final class AofRollbackDetector {
     private boolean seenFenced;
 
     /** Counts the changes of the base file, so that a generation that was read before a change is not used after it. */
-    private long bases;
+    private long baseChanges;
 
     private long generationReadAt = UNKNOWN;
     private boolean saveFailed;
@@ -85,22 +85,22 @@ final class AofRollbackDetector {
      * Takes a probe of a server that has loaded its data. The first probe after a restart lists the data directory.
      *
      * @param appendfsync the server's setting; null while the AOF does not hold all its data
-     * @param settled true if the server has replicated since its start, or has been writable for a while
+     * @param caughtUp true if the server has replicated since its start, or has been writable for a while
      * @param nanos the probe's time, by {@link System#nanoTime}
      */
     synchronized void observe(
-            String instance, ServerInfo info, @Nullable String appendfsync, boolean settled, long nanos) {
+            String instance, ServerInfo info, @Nullable String appendfsync, boolean caughtUp, long nanos) {
         Progress before = progress;
-        long bytes = info.files().logBytes();
+        long bytes = info.persistence().aofBytes();
         boolean restarted = before == null || !before.instance().equals(instance);
         PriorPosition prior = before == null ? PriorPosition.NONE : before.prior();
         long generation = before == null ? UNKNOWN : before.generation();
         long flushed = before == null ? 0 : before.flushedBytes();
         if (restarted
                 || (before != null && bytes < before.bytes())
-                || info.files().logBaseBytes() != baseBytes) {
-            baseBytes = info.files().logBaseBytes();
-            bases++;
+                || info.persistence().aofBaseBytes() != baseBytes) {
+            baseBytes = info.persistence().aofBaseBytes();
+            baseChanges++;
             unflushed.clear();
             flushed = 0;
             generation = UNKNOWN;
@@ -109,7 +109,7 @@ final class AofRollbackDetector {
             seenFenced = false;
             if (before != null
                     && !before.position().isEmpty()
-                    && info.files().logEnabled()
+                    && info.persistence().aofEnabled()
                     && info.memory().keys() > 0) {
                 generation = readGeneration();
                 prior = compare(before, bytes, generation);
@@ -117,10 +117,10 @@ final class AofRollbackDetector {
                 prior = PriorPosition.NONE;
             }
         }
-        if (settled || info.syncing() || (seenFenced && !info.closed())) {
+        if (caughtUp || info.syncing() || (seenFenced && !info.rejectsWrites())) {
             prior = PriorPosition.NONE;
         }
-        seenFenced |= info.closed();
+        seenFenced |= info.rejectsWrites();
         unflushed.addLast(new Sample(bytes, nanos));
         while (nanos - unflushed.getFirst().nanos() >= UNFLUSHED_NANOS) {
             flushed = unflushed.removeFirst().bytes();
@@ -153,7 +153,7 @@ final class AofRollbackDetector {
                     before.bytes(),
                     before.generation());
         }
-        long slack = 2 * UNSAVED_BYTES + STREAM_BYTES_PER_AOF_BYTE * Math.max(0, bytes - before.bytes());
+        long slack = 2 * MAX_UNSAVED_BYTES + STREAM_BYTES_PER_AOF_BYTE * Math.max(0, bytes - before.bytes());
         return new PriorPosition(
                 before.position(),
                 Math.max(slack, before.prior().slack()),
@@ -176,8 +176,8 @@ final class AofRollbackDetector {
                 Files.newDirectoryStream(directory, child -> Files.isDirectory(child) && Files.isReadable(child))) {
             for (Path child : children) {
                 try (DirectoryStream<Path> files = Files.newDirectoryStream(child)) {
-                    for (Path next : files) {
-                        Matcher name = BASE_FILE.matcher(String.valueOf(next.getFileName()));
+                    for (Path entry : files) {
+                        Matcher name = BASE_FILE.matcher(String.valueOf(entry.getFileName()));
                         highest = name.matches() ? Math.max(highest, Long.parseLong(name.group(1))) : highest;
                     }
                 }
@@ -194,19 +194,20 @@ final class AofRollbackDetector {
 
     /** Saves the record if it has changed by more than pings. May wait for the disk. */
     void save() {
-        Progress now = withGeneration();
-        if (now == null || (saved == null ? now.position().isEmpty() : !differs(now, saved))) {
+        Progress current = withGeneration();
+        if (current == null || (saved == null ? current.position().isEmpty() : !differs(current, saved))) {
             return;
         }
         try {
             Files.createDirectories(stateDirectory);
-            Durable.replace(
+            DurableFiles.replace(
                     file,
-                    now.instance() + "\n" + now.position() + "\n" + now.bytes() + "\n" + now.flushedBytes() + "\n"
-                            + now.generation() + "\n" + now.prior().position() + "\n"
-                            + now.prior().slack() + "\n"
-                            + now.prior().rolledBack() + "\n");
-            saved = now;
+                    current.instance() + "\n" + current.position() + "\n" + current.bytes() + "\n"
+                            + current.flushedBytes() + "\n"
+                            + current.generation() + "\n" + current.prior().position() + "\n"
+                            + current.prior().slack() + "\n"
+                            + current.prior().rolledBack() + "\n");
+            saved = current;
             saveFailed = false;
         } catch (IOException e) {
             if (!saveFailed) {
@@ -220,29 +221,39 @@ final class AofRollbackDetector {
     private @Nullable Progress withGeneration() {
         long readAt;
         synchronized (this) {
-            if (progress == null || progress.bytes() == 0 || baseBytes == UNKNOWN || generationReadAt == bases) {
+            if (progress == null || progress.bytes() == 0 || baseBytes == UNKNOWN || generationReadAt == baseChanges) {
                 return progress;
             }
-            readAt = bases;
+            readAt = baseChanges;
         }
         long generation = readGeneration();
         synchronized (this) {
-            Progress now = progress;
-            if (now != null && readAt == bases) {
+            Progress current = progress;
+            if (current != null && readAt == baseChanges) {
                 generationReadAt = readAt;
                 progress = new Progress(
-                        now.instance(), now.position(), now.bytes(), now.flushedBytes(), generation, now.prior());
+                        current.instance(),
+                        current.position(),
+                        current.bytes(),
+                        current.flushedBytes(),
+                        generation,
+                        current.prior());
             }
             return progress;
         }
     }
 
-    private static boolean differs(Progress now, Progress saved) {
-        Progress butPosition = new Progress(
-                now.instance(), saved.position(), now.bytes(), now.flushedBytes(), now.generation(), now.prior());
-        return !butPosition.equals(saved)
-                || now.position().isEmpty() != saved.position().isEmpty()
-                || parse(now.position()).beyond(parse(saved.position())) > UNSAVED_BYTES;
+    private static boolean differs(Progress current, Progress saved) {
+        Progress ignoringPosition = new Progress(
+                current.instance(),
+                saved.position(),
+                current.bytes(),
+                current.flushedBytes(),
+                current.generation(),
+                current.prior());
+        return !ignoringPosition.equals(saved)
+                || current.position().isEmpty() != saved.position().isEmpty()
+                || parse(current.position()).countAheadOf(parse(saved.position())) > MAX_UNSAVED_BYTES;
     }
 
     private static Position parse(String position) {

@@ -8,21 +8,21 @@ import java.util.Map;
  * The current values, from {@code CONFIG GET}, of the settings that the engine changes or whose effect it reports.
  *
  * @param minReplicas how many replicas must be attached and within the lag limit for writes to be taken
- * @param lagLimitSeconds the lag limit; 0 if {@code minReplicas} has no effect
+ * @param maxLagSeconds the lag limit; 0 if {@code minReplicas} has no effect
  * @param pingSeconds how often an idle primary tells its replicas that it is there
  * @param stopsOnSaveError true if writes are refused while snapshots fail
- * @param saves when snapshots are taken; empty for never
- * @param flushes when an append-only file goes to the disk: always, everysec or no
- * @param flushesLater true if the file isn't flushed while a snapshot is saved or the file is rewritten
+ * @param savePoints when snapshots are taken; empty for never
+ * @param appendFsync when an append-only file goes to the disk: always, everysec or no
+ * @param noFsyncOnRewrite true if the file isn't flushed while a snapshot is saved or the file is rewritten
  */
 record LiveSettings(
         int minReplicas,
-        int lagLimitSeconds,
+        int maxLagSeconds,
         int pingSeconds,
         boolean stopsOnSaveError,
-        String saves,
-        String flushes,
-        boolean flushesLater) {
+        String savePoints,
+        String appendFsync,
+        boolean noFsyncOnRewrite) {
 
     static final String[] COMMAND = {
         "CONFIG",
@@ -48,40 +48,40 @@ record LiveSettings(
      */
     static final int NO_PINGS = 2_000_000_000;
 
-    static final int USUAL_LAG_LIMIT_SECONDS = 10;
+    static final int DEFAULT_MAX_LAG_SECONDS = 10;
 
-    static LiveSettings parse(Object answer) {
-        Map<String, String> all = map(answer);
+    static LiveSettings parse(Object response) {
+        Map<String, String> values = toMap(response);
         return new LiveSettings(
-                number(all, "min-replicas-to-write"),
-                number(all, "min-replicas-max-lag"),
-                number(all, "repl-ping-replica-period"),
-                all.getOrDefault("stop-writes-on-bgsave-error", "").equals("yes"),
-                all.getOrDefault("save", ""),
-                all.getOrDefault("appendfsync", ""),
-                all.getOrDefault("no-appendfsync-on-rewrite", "").equals("yes"));
+                number(values, "min-replicas-to-write"),
+                number(values, "min-replicas-max-lag"),
+                number(values, "repl-ping-replica-period"),
+                values.getOrDefault("stop-writes-on-bgsave-error", "").equals("yes"),
+                values.getOrDefault("save", ""),
+                values.getOrDefault("appendfsync", ""),
+                values.getOrDefault("no-appendfsync-on-rewrite", "").equals("yes"));
     }
 
-    private static int number(Map<String, String> all, String name) {
-        return Integer.parseInt(all.getOrDefault(name, "0"));
+    private static int number(Map<String, String> values, String name) {
+        return Integer.parseInt(values.getOrDefault(name, "0"));
     }
 
     /** The settings in an answer to {@code CONFIG GET}, by name. */
-    static Map<String, String> map(Object answer) {
-        Map<String, String> all = new HashMap<>();
-        if (answer instanceof List<?> pairs) {
+    static Map<String, String> toMap(Object response) {
+        Map<String, String> values = new HashMap<>();
+        if (response instanceof List<?> pairs) {
             for (int i = 0; i + 1 < pairs.size(); i += 2) {
-                all.put(text(pairs.get(i)), text(pairs.get(i + 1)));
+                values.put(text(pairs.get(i)), text(pairs.get(i + 1)));
             }
         }
-        return all;
+        return values;
     }
 
-    private static String text(Object one) {
-        return Link.text(one);
+    private static String text(Object reply) {
+        return RedisConnection.text(reply);
     }
 
-    boolean drained() {
+    boolean isDrained() {
         return minReplicas == DRAINED;
     }
 
@@ -89,7 +89,7 @@ record LiveSettings(
      * The number of acknowledging replicas that the server requires for writes; 0 if that has no effect, and while the server is
      * drained.
      */
-    int acknowledgersRequired() {
-        return drained() || lagLimitSeconds == 0 ? 0 : minReplicas;
+    int requiredAcks() {
+        return isDrained() || maxLagSeconds == 0 ? 0 : minReplicas;
     }
 }

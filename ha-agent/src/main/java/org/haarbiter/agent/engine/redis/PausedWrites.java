@@ -8,7 +8,7 @@ import java.util.Set;
  */
 final class PausedWrites {
     /** The shortest wait that is reported. Shorter pauses are the business of the client that ordered them. */
-    private static final long TOLD_SECONDS = 2;
+    private static final long MIN_REPORTED_SECONDS = 2;
 
     /**
      * The write commands that never wait by themselves. Other commands may: those that wait for a list's next element, and searches in
@@ -70,13 +70,14 @@ final class PausedWrites {
      * @param clients the answer to {@code CLIENT LIST TYPE normal}
      * @return the time in s; 0 if no write has waited for 2 s
      */
-    static long seconds(String clients) {
-        long longest = 0;
+    static long maxWaitSeconds(String clients) {
+        long maxIdle = 0;
         for (String client : clients.split("\n", -1)) {
-            if (Kills.field(client, " flags=").contains("b") && WRITES.contains(Kills.field(client, " cmd="))) {
-                longest = Math.max(longest, Long.parseLong(Kills.field(client, " idle=")));
+            if (ClientKiller.field(client, " flags=").contains("b")
+                    && WRITES.contains(ClientKiller.field(client, " cmd="))) {
+                maxIdle = Math.max(maxIdle, Long.parseLong(ClientKiller.field(client, " idle=")));
             }
         }
-        return longest < TOLD_SECONDS ? 0 : longest;
+        return maxIdle < MIN_REPORTED_SECONDS ? 0 : maxIdle;
     }
 }

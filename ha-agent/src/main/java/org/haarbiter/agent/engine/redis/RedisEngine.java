@@ -7,24 +7,24 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.DeathListener;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
-import org.haarbiter.agent.engine.Following;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Patience;
-import org.haarbiter.agent.engine.Progress;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.agent.engine.Surplus;
-import org.haarbiter.agent.engine.Traits;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.process.ConnectionReset;
-import org.haarbiter.agent.process.DeathWatch;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Unreached;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,56 +36,66 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisEngine implements Engine {
     /** Redis' traits: a restart loses everything without a file, and with one the writes after the last snapshot or the last second. */
-    private static final Traits TRAITS = new Traits("redis", PositionKind.REPLICATION_OFFSET, false);
+    private static final EngineCapabilities CAPABILITIES =
+            new EngineCapabilities("redis", PositionKind.REPLICATION_OFFSET, false);
 
     private final RedisSettings settings;
-    private final Links links;
-    private final DeathWatch watch;
-    private final ConnectionReset reset;
+    private final RedisConnections connections;
+    private final ExitHandler exitHandler;
+    private final ConnectionReset connectionReset;
     private final RebuildMarker marker;
-    private final Line command;
-    private final Line slow;
-    private final Line fencing;
-    private final Upkeep upkeep;
-    private final Looks looks;
-    private final Orders orders;
+    private final ReconnectingRedisConnection commandConnection;
+    private final ReconnectingRedisConnection slowConnection;
+    private final ReconnectingRedisConnection fenceConnection;
+    private final RedisHousekeeper housekeeper;
+    private final RedisProbe probe;
+    private final RedisOperations operations;
 
     /** A rebuild is under way in this process. */
-    private final AtomicBoolean replacing = new AtomicBoolean();
+    private final AtomicBoolean rebuilding = new AtomicBoolean();
 
     /**
      * Starts watching; the server may come later.
      *
-     * @throws org.haarbiter.settings.SettingsException where the TLS files can't be used
+     * @throws org.haarbiter.common.settings.SettingsException where the TLS files can't be used
      */
     public RedisEngine(RedisSettings settings) {
         this.settings = settings;
-        this.links = new Links(settings);
-        this.command = new Line(links);
-        this.slow = new Line(links);
-        this.fencing = new Line(links);
-        this.reset = new ConnectionReset(settings.address());
+        this.connections = new RedisConnections(settings);
+        this.commandConnection = new ReconnectingRedisConnection(connections);
+        this.slowConnection = new ReconnectingRedisConnection(connections);
+        this.fenceConnection = new ReconnectingRedisConnection(connections);
+        this.connectionReset = new ConnectionReset(settings.address());
         this.marker = new RebuildMarker(settings.stateDirectory());
-        this.watch = new DeathWatch(settings.address(), settings.limits().watchMillis(), reset);
-        Keeping keeping = new Keeping(settings.stateDirectory(), this::dataDirectory);
-        this.upkeep = new Upkeep(settings, links, this::attached, List.of(fencing, command), reset, keeping);
-        this.looks = new Looks(settings, links, watch, upkeep, keeping);
-        this.orders = new Orders(settings, links, looks, watch, reset, command, fencing);
-        upkeep.start();
+        this.exitHandler =
+                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+        PersistenceLossEstimator lossEstimator =
+                new PersistenceLossEstimator(settings.stateDirectory(), this::dataDirectory);
+        this.housekeeper = new RedisHousekeeper(
+                settings,
+                connections,
+                this::attachedProcess,
+                List.of(fenceConnection, commandConnection),
+                connectionReset,
+                lossEstimator);
+        this.probe = new RedisProbe(settings, connections, exitHandler, housekeeper, lossEstimator);
+        this.operations = new RedisOperations(
+                settings, connections, probe, exitHandler, connectionReset, commandConnection, fenceConnection);
+        housekeeper.start();
     }
 
-    private @Nullable Attached attached() {
-        return looks.watched().server();
+    private @Nullable RedisProcess attachedProcess() {
+        return probe.monitor().server();
     }
 
     @Override
-    public Traits traits() {
-        return TRAITS;
+    public EngineCapabilities capabilities() {
+        return CAPABILITIES;
     }
 
     @Override
     public @Nullable Path dataDirectory() {
-        Attached server = looks.watched().server();
+        RedisProcess server = probe.monitor().server();
         if (settings.dataDirectory() != null || server == null) {
             return settings.dataDirectory();
         }
@@ -96,169 +106,172 @@ public final class RedisEngine implements Engine {
             return workingDirectory;
         } catch (IOException e) {
             // A sandbox with PrivateUsers hides the link.
-            return upkeep.reportedDirectory();
+            return housekeeper.reportedDirectory();
         }
     }
 
     // Death.
 
     @Override
-    public void onDeath(DeathListener deathListener) {
-        watch.onDeath(deathListener);
+    public void onExit(ExitListener exitListener) {
+        exitHandler.onExit(exitListener);
     }
 
     @Override
     public void markAdopted() {
-        upkeep.markAdopted();
+        housekeeper.markAdopted();
     }
 
     // Looking.
 
     @Override
-    public Observation observe(Duration limit) {
-        Observation seen = looks.watched().observe(deadline(limit));
-        upkeep.answers(seen.state() == ServerState.RUNNING || seen.state() == ServerState.REFUSING);
-        links.changes().writeDue();
-        return judged(seen);
+    public Observation observe(Duration timeout) {
+        Observation observation = probe.monitor().observe(deadline(timeout));
+        housekeeper.setResponding(
+                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REFUSING);
+        connections.changeLog().writeDue();
+        return withRebuildState(observation);
     }
 
-    private Observation judged(Observation seen) {
-        Problem why = notWhole();
-        return why == null ? seen : seen.whileRebuilding(why);
+    private Observation withRebuildState(Observation observation) {
+        Problem reason = rebuildProblem();
+        return reason == null ? observation : observation.asRebuilding(reason);
     }
 
-    private @Nullable Problem notWhole() {
-        return marker.problem(replacing.get());
+    private @Nullable Problem rebuildProblem() {
+        return marker.problem(rebuilding.get());
     }
 
     /**
      * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
      * rebuild.
      */
-    private void requireWhole(String aim) throws EngineException {
-        Problem why = notWhole();
-        if (why != null) {
-            throw new EngineException(aim + ": refused: " + why);
+    private void requireComplete(String operation) throws EngineException {
+        Problem reason = rebuildProblem();
+        if (reason != null) {
+            throw new EngineException(operation + ": refused: " + reason);
         }
     }
 
-    private static long deadline(Duration limit) {
-        return System.nanoTime() + limit.toNanos();
+    private static long deadline(Duration timeout) {
+        return System.nanoTime() + timeout.toNanos();
     }
 
     // Commands.
 
     @Override
     public void kill() throws EngineException {
-        orders.kill();
+        operations.kill();
     }
 
     @Override
-    public void fence(Duration limit, Patience patience) throws EngineException {
+    public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         try {
-            orders.fence(patience);
+            operations.fence(gracePeriod);
         } finally {
             // A fence may be the last thing that this process does.
-            links.changes().flush();
+            connections.changeLog().flush();
         }
     }
 
     @Override
-    public @Nullable Observation drain(Duration limit) throws EngineException {
-        requireWhole("refusing new writes");
+    public @Nullable Observation drain(Duration timeout) throws EngineException {
+        requireComplete("refusing new writes");
         // Where it fails, writes are open again.
-        looks.watched().openings().begin();
+        probe.monitor().writability().beginEnablingWrites();
         try {
-            return orders.drain(deadline(limit));
+            return operations.drain(deadline(timeout));
         } finally {
-            looks.watched().openings().end();
+            probe.monitor().writability().endEnablingWrites();
         }
     }
 
     @Override
-    public @Nullable Observation seal(Duration limit) throws EngineException {
-        requireWhole("stopping the input");
-        return orders.seal(deadline(limit));
+    public @Nullable Observation seal(Duration timeout) throws EngineException {
+        requireComplete("stopping the input");
+        return operations.seal(deadline(timeout));
     }
 
     @Override
-    public void promote(Promotion promotion, BooleanSupplier permitted, Duration limit) throws EngineException {
-        requireWhole("opening writes");
-        looks.watched().openings().begin();
+    public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
+        requireComplete("opening writes");
+        probe.monitor().writability().beginEnablingWrites();
         try {
-            orders.promote(promotion, permitted, deadline(limit));
+            operations.promote(request, leaseValid, deadline(timeout));
         } finally {
-            looks.watched().openings().end();
+            probe.monitor().writability().endEnablingWrites();
         }
     }
 
     @Override
-    public void settle(Duration limit) throws EngineException {
-        orders.settle(deadline(limit));
+    public void finishPromotion(Duration timeout) throws EngineException {
+        operations.finishPromotion(deadline(timeout));
     }
 
     @Override
-    public void follow(Following following, Duration limit) throws EngineException {
-        requireWhole("following " + following.source());
-        orders.follow(following, deadline(limit));
+    public void follow(FollowRequest request, Duration timeout) throws EngineException {
+        requireComplete("following " + request.source());
+        operations.follow(request, deadline(timeout));
     }
 
     @Override
-    public int disconnectClients(Duration limit) throws EngineException {
-        return orders.disconnectClients(deadline(limit));
+    public int disconnectClients(Duration timeout) throws EngineException {
+        return operations.disconnectClients(deadline(timeout));
     }
 
     @Override
-    public void requireAcknowledgers(int before, int acknowledgers, Duration limit) throws EngineException {
-        orders.requireAcknowledgers(before, acknowledgers, deadline(limit));
+    public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
+        operations.setRequiredAcks(expectedAcks, requiredAcks, deadline(timeout));
     }
 
     @Override
-    public @Nullable Surplus keepSurplus(String primaryPosition, Path directory, Duration limit)
-            throws EngineException {
-        String aim = "saving what only this server holds";
-        requireWhole(aim);
-        return new RdbSurplus(settings, slow)
-                .keep(looks.watched().reached(aim), primaryPosition, directory, deadline(limit));
+    public @Nullable ErrantTransactions exportErrantTransactions(
+            String primaryPosition, Path directory, Duration timeout) throws EngineException {
+        String operation = "saving what only this server holds";
+        requireComplete(operation);
+        return new RdbExporter(settings, slowConnection)
+                .export(probe.monitor().requireKnown(operation), primaryPosition, directory, deadline(timeout));
     }
 
     @Override
-    public void rebuild(Endpoint donor, Progress progress, Duration limit) throws EngineException {
-        String aim = "rebuilding from " + donor;
+    public void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
+        String operation = "rebuilding from " + donor;
         if (donor.equals(settings.address())) {
-            throw new EngineException(aim + ": that is this server itself");
+            throw new EngineException(operation + ": that is this server itself");
         }
-        if (!replacing.compareAndSet(false, true)) {
-            throw new EngineException(aim + ": a rebuild of this server is under way already");
+        if (!rebuilding.compareAndSet(false, true)) {
+            throw new EngineException(operation + ": a rebuild of this server is under way already");
         }
         try {
-            new Replacement(settings, slow, marker).run(looks.watched().reached(aim), donor, progress, deadline(limit));
-            looks.copied();
+            new FullResync(settings, slowConnection, marker)
+                    .run(probe.monitor().requireKnown(operation), donor, progress, deadline(timeout));
+            probe.onFullResync();
         } finally {
-            replacing.set(false);
+            rebuilding.set(false);
         }
     }
 
     @Override
-    public @Nullable Unreached unreachable(Endpoint server, Duration limit) {
+    public @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         if (server.equals(settings.address())) {
-            return Unreached.away(server + " is the replica's own address, too: each member needs its own");
+            return ConnectivityFailure.unreachable(
+                    server + " is the replica's own address, too: each member needs its own");
         }
-        Attached own = looks.watched().server();
-        return own == null || own.process().end() != null
+        RedisProcess process = probe.monitor().server();
+        return process == null || process.process().exitReason() != null
                 ? null
-                : new SourceTrial(settings, links, server, deadline(limit)).problem(own.runId());
+                : new RedisConnectivityCheck(settings, connections, server, deadline(timeout)).run(process.runId());
     }
 
     @Override
     public void close() {
-        watch.close();
-        upkeep.close();
-        for (Line line : List.of(command, slow, fencing)) {
-            line.close();
+        exitHandler.close();
+        housekeeper.close();
+        for (ReconnectingRedisConnection connection : List.of(commandConnection, slowConnection, fenceConnection)) {
+            connection.close();
         }
-        looks.drop();
-        reset.close();
-        links.changes().flush();
+        probe.disconnect();
+        connectionReset.close();
+        connections.changeLog().flush();
     }
 }

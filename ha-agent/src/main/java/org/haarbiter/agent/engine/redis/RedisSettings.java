@@ -6,13 +6,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Engine;
-import org.haarbiter.agent.engine.setup.EngineSettings;
-import org.haarbiter.agent.engine.setup.ServerLimits;
-import org.haarbiter.agent.engine.setup.Surroundings;
-import org.haarbiter.link.TlsSettings;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.settings.Section;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.agent.engine.EngineContext;
+import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.agent.engine.ServerTimeouts;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,12 +26,12 @@ import org.jspecify.annotations.Nullable;
  * @param replication the account that replicas log in with at their source; null if the servers' own configuration says it
  * @param renamedCommands the server's names for the commands that the agent uses, by their usual names
  * @param tls the TLS settings for the agent's connections to the server; null for plain connections
- * @param limits how long the agent is patient with the server
+ * @param timeouts how long the agent is patient with the server
  * @param stateDirectory the agent's own directory, where it notes that a rebuild is under way
- * @param proving true if the agent authenticates itself to the masters, so that its server should be as careful
+ * @param secure true if the agent authenticates itself to the masters, so that its server should be as careful
  */
 public record RedisSettings(
-        Endpoint address,
+        HostPort address,
         @Nullable Path socket,
         @Nullable Path dataDirectory,
         Credentials agent,
@@ -39,14 +39,14 @@ public record RedisSettings(
         @Nullable Credentials replication,
         Map<String, String> renamedCommands,
         @Nullable TlsSettings tls,
-        ServerLimits limits,
+        ServerTimeouts timeouts,
         Path stateDirectory,
-        boolean proving)
+        boolean secure)
         implements EngineSettings {
-    private static final Pattern COMMAND = Pattern.compile("[^\\s\"']{1,200}");
+    private static final Pattern COMMAND_NAME = Pattern.compile("[^\\s\"']{1,200}");
 
     /** Reads the section {@code server}, and notes each mistake there. */
-    public static RedisSettings read(Section section, Surroundings around) {
+    public static RedisSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
         Credentials agent = Credentials.read(section, "credentials-file", agentFile);
         Credentials replication = section.has("replication-credentials-file")
@@ -54,7 +54,7 @@ public record RedisSettings(
                         section, "replication-credentials-file", section.path("replication-credentials-file"))
                 : null;
         return new RedisSettings(
-                around.address(),
+                context.address(),
                 section.has("socket") ? section.path("socket") : null,
                 section.has("data-directory") ? section.path("data-directory") : null,
                 agent,
@@ -62,26 +62,26 @@ public record RedisSettings(
                 replication,
                 renamedCommands(section),
                 TlsSettings.read(section.section("tls")),
-                ServerLimits.read(section, around.timing()),
-                around.stateDirectory(),
-                around.proving());
+                ServerTimeouts.read(section, context.timing()),
+                context.stateDirectory(),
+                context.secure());
     }
 
-    private static Map<String, String> renamedCommands(Section section) {
+    private static Map<String, String> renamedCommands(SettingsSection section) {
         Map<String, String> names = new TreeMap<>();
-        section.stringMap("renamed-commands").forEach((usual, present) -> {
-            String command = usual.toUpperCase(Locale.ROOT);
+        section.stringMap("renamed-commands").forEach((original, renamed) -> {
+            String command = original.toUpperCase(Locale.ROOT);
             section.check(
-                    Account.COMMANDS.contains(command),
+                    AclRequirements.COMMANDS.contains(command),
                     "renamed-commands",
-                    usual,
-                    "must be one that the agent uses: " + String.join(", ", Account.COMMANDS));
+                    original,
+                    "must be one that the agent uses: " + String.join(", ", AclRequirements.COMMANDS));
             section.check(
-                    COMMAND.matcher(present).matches(),
+                    COMMAND_NAME.matcher(renamed).matches(),
                     "renamed-commands",
-                    "'" + present + "' for " + usual,
+                    "'" + renamed + "' for " + original,
                     "must be the server's name of it: the agent can't do without");
-            names.put(command, present);
+            names.put(command, renamed);
         });
         return names;
     }
@@ -94,19 +94,19 @@ public record RedisSettings(
     /**
      * The account that replicas log in with; empty for the default user.
      *
-     * @param live what {@code CONFIG GET masteruser} says, among others
+     * @param config what {@code CONFIG GET masteruser} says, among others
      */
-    String masterUser(Map<String, String> live) {
-        return replication != null ? replication.user() : live.getOrDefault("masteruser", "");
+    String masterUser(Map<String, String> config) {
+        return replication != null ? replication.user() : config.getOrDefault("masteruser", "");
     }
 
     /**
      * The password that replicas log in with; empty for none.
      *
-     * @param live what {@code CONFIG GET masterauth} says, among others
+     * @param config what {@code CONFIG GET masterauth} says, among others
      */
-    String masterPassword(Map<String, String> live) {
-        return replication != null ? replication.password() : live.getOrDefault("masterauth", "");
+    String masterPassword(Map<String, String> config) {
+        return replication != null ? replication.password() : config.getOrDefault("masterauth", "");
     }
 
     /** A description without the passwords. */

@@ -1,8 +1,8 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.util.Map;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,20 +22,20 @@ final class ResyncSpaceCheck {
     /** The announced size of the snapshot, or else the bytes that the last failed attempt received; 0 if neither is known. */
     private long neededBytes;
 
-    private boolean announced;
+    private boolean sizeAnnounced;
 
     /** Takes in a probe of the server. */
-    synchronized void saw(ServerInfo info) {
+    synchronized void update(ServerInfo info) {
         ServerInfo.SourceLink link = info.link();
-        long startBytes = link.inputBytes() - link.copiedBytes();
+        long startBytes = link.inputBytes() - link.syncReadBytes();
         boolean disconnected = info.source() != null && !link.up();
         if (!disconnected || info.loading() || !info.history().equals(history)) {
             neededBytes = 0;
-            announced = false;
-        } else if (link.copyBytes() > 0) {
-            neededBytes = link.copyBytes();
-            announced = true;
-        } else if (!announced) {
+            sizeAnnounced = false;
+        } else if (link.syncTotalBytes() > 0) {
+            neededBytes = link.syncTotalBytes();
+            sizeAnnounced = true;
+        } else if (!sizeAnnounced) {
             neededBytes = Math.max(neededBytes, startBytes - attemptStartBytes);
         }
         history = disconnected ? info.history() : null;
@@ -43,7 +43,7 @@ final class ResyncSpaceCheck {
     }
 
     /** True if the replica has begun a full resync that has not succeeded, so that {@link #problem} may find something. */
-    synchronized boolean pending() {
+    synchronized boolean isPending() {
         return neededBytes > 0;
     }
 
@@ -58,8 +58,8 @@ final class ResyncSpaceCheck {
         boolean usesDisk = load.equals("disabled")
                 || (load.equals("on-empty-db") && info.memory().keys() > 0);
         // The partial file of the current attempt occupies space that the snapshot can use.
-        long available = freeBytes + info.link().copiedBytes();
-        boolean fits = announced ? neededBytes <= available : neededBytes * 100 < available * FULL_PERCENT;
+        long available = freeBytes + info.link().syncReadBytes();
+        boolean fits = sizeAnnounced ? neededBytes <= available : neededBytes * 100 < available * FULL_PERCENT;
         if (neededBytes == 0 || !usesDisk || fits) {
             return null;
         }
@@ -67,7 +67,7 @@ final class ResyncSpaceCheck {
                 ProblemCode.DISK_FULL,
                 "The disk of " + config.get("dir") + " is too full for a full resync from " + info.source() + ": only "
                         + (available >> 20) + " MB are free"
-                        + (announced ? ", and the snapshot has " + (neededBytes >> 20) + " MB." : "."),
+                        + (sizeAnnounced ? ", and the snapshot has " + (neededBytes >> 20) + " MB." : "."),
                 "Free enough space for a snapshot of the primary. The replica retries automatically.");
     }
 }

@@ -6,40 +6,40 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.ReplicaConnections;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ReplicaConnections;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The server's answer to {@code INFO}.
  *
- * @param run this run of the server
+ * @param instance this run of the server
  * @param loading true if the server reads its data from a file, or the copy that its source has sent
  * @param role the server's role
  * @param link the replica's connection to its source
  * @param history the replication stream that the server holds
- * @param followers the attached replicas that have all the data
+ * @param replicas the attached replicas that have all the data
  * @param memory the keys, and the memory that they take
  * @param clients the server's connections
- * @param files the snapshot and the append-only file
+ * @param persistence the snapshot and the append-only file
  */
 record ServerInfo(
-        Run run,
+        Instance instance,
         boolean loading,
         Role role,
         SourceLink link,
         History history,
-        List<Replica> followers,
+        List<Replica> replicas,
         Memory memory,
         Clients clients,
-        Files files) {
+        Persistence persistence) {
     /**
      * This run of the server.
      *
      * @param processId the pid in the server's own pid namespace; 0 if it isn't reported
      * @param configFile empty if the server was started without a configuration file
      */
-    record Run(String version, String id, int processId, String configFile, boolean clustered) {}
+    record Instance(String version, String id, int processId, String configFile, boolean clustered) {}
 
     /**
      * The replica's connection to its source.
@@ -48,7 +48,7 @@ record ServerInfo(
      * @param syncing true if a full copy of the source's data is on its way or being read: the server's former data is worthless
      * @param lastIoSeconds the time since the source was heard; -1 if there is no connection
      * @param downSeconds the time since the connection ended; -1 if it is up or never was
-     * @param failedChanges the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
+     * @param failedCommands the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
      *     7.0
      * @param inputBytes all replication input since the start, snapshots included
      */
@@ -57,66 +57,66 @@ record ServerInfo(
             boolean syncing,
             long lastIoSeconds,
             long downSeconds,
-            long failedChanges,
-            long copiedBytes,
-            long copyBytes,
+            long failedCommands,
+            long syncReadBytes,
+            long syncTotalBytes,
             long inputBytes) {}
 
     /**
      * The server's role.
      *
-     * @param source the source that the server follows; null for a primary, and for a server that follows {@link #NOBODY}
+     * @param source the source that the server follows; null for a primary, and for a server that follows {@link #NO_SOURCE}
      * @param failingOver true if somebody has given {@code FAILOVER}: clients' writes wait until the replica that is to take over has
      *     everything
      */
-    record Role(boolean primary, @Nullable Endpoint source, boolean failingOver, boolean readOnly, int priority) {}
+    record Role(boolean primary, @Nullable HostPort source, boolean failingOver, boolean readOnly, int priority) {}
 
     /**
      * The replication stream that the server holds.
      *
      * @param offset bytes of the replication stream that the server has processed
-     * @param olderId the history before the present one; empty if there is none
-     * @param olderOffset the server's offset in that older history
+     * @param previousId the history before the present one; empty if there is none
+     * @param previousOffset the server's offset in that older history
      */
-    record History(long offset, String id, String olderId, long olderOffset) {}
+    record History(long offset, String id, String previousId, long previousOffset) {}
 
     /**
      * The keys, and the memory that they take.
      *
      * @param keys the number of keys in all databases
      * @param expiring the number of keys that have a time to live
-     * @param used bytes that count for {@code maxmemory}; on a replica without the memory of its connections
-     * @param limit {@code maxmemory}; 0 for none
+     * @param usedBytes bytes that count for {@code maxmemory}; on a replica without the memory of its connections
+     * @param maxBytes {@code maxmemory}; 0 for none
      * @param policy which keys are evicted when the limit is reached
      */
-    record Memory(long keys, long expiring, long used, long limit, String policy) {}
+    record Memory(long keys, long expiring, long usedBytes, long maxBytes, String policy) {}
 
     /**
      * The server's connections.
      *
-     * @param open connections, replicas' among them
-     * @param waiting connections whose command waits: for an element of a list, for replicas, for the end of a pause
-     * @param refused connections that were refused since the start because there were too many
+     * @param connected connections, replicas' among them
+     * @param blocked connections whose command waits: for an element of a list, for replicas, for the end of a pause
+     * @param rejected connections that were refused since the start because there were too many
      */
-    record Clients(long open, long limit, long waiting, long refused) {}
+    record Clients(long connected, long max, long blocked, long rejected) {}
 
     /**
      * The snapshot and the append-only file.
      *
      * @param saveFailed true if the last snapshot couldn't be written
-     * @param rewritesLog true if the append-only file is being rewritten, or is about to be
-     * @param logFailed true if the append-only file can't be written
-     * @param logBytes the size of the append-only file, with all its parts; 0 if it is off
-     * @param logBaseBytes its size after the last rewrite or start
+     * @param aofRewriting true if the append-only file is being rewritten, or is about to be
+     * @param aofFailed true if the append-only file can't be written
+     * @param aofBytes the size of the append-only file, with all its parts; 0 if it is off
+     * @param aofBaseBytes its size after the last rewrite or start
      */
-    record Files(
+    record Persistence(
             boolean saving,
             boolean saveFailed,
-            boolean logEnabled,
-            boolean rewritesLog,
-            boolean logFailed,
-            long logBytes,
-            long logBaseBytes) {}
+            boolean aofEnabled,
+            boolean aofRewriting,
+            boolean aofFailed,
+            long aofBytes,
+            long aofBaseBytes) {}
 
     /** See {@link SourceLink#syncing}. */
     boolean syncing() {
@@ -130,7 +130,7 @@ record ServerInfo(
 
     /** See {@link Role#source}. */
     @Nullable
-    Endpoint source() {
+    HostPort source() {
         return role.source();
     }
 
@@ -140,7 +140,7 @@ record ServerInfo(
     }
 
     /** The source for a server that is to follow nobody and take no writes: nothing listens at this address. */
-    static final Endpoint NOBODY = new Endpoint("127.0.0.1", 1);
+    static final HostPort NO_SOURCE = new HostPort("127.0.0.1", 1);
 
     /** The INFO command, with the sections that this record needs. */
     static final String[] COMMAND = {
@@ -153,10 +153,10 @@ record ServerInfo(
 
     /** Parses the answer. Sections that were not asked for count as empty. */
     static ServerInfo parse(String text) {
-        Map<String, String> all = new HashMap<>();
+        Map<String, String> values = new HashMap<>();
         long keys = 0;
         long expiring = 0;
-        List<Replica> followers = new ArrayList<>();
+        List<Replica> replicas = new ArrayList<>();
         for (String line : text.lines().toList()) {
             int colon = line.indexOf(':');
             if (colon <= 0 || line.charAt(0) == '#') {
@@ -169,30 +169,30 @@ record ServerInfo(
                 expiring += Long.parseLong(field(value, "expires"));
             } else if (REPLICA.matcher(name).matches()) {
                 if (field(value, "state").equals("online")) {
-                    followers.add(new Replica(
+                    replicas.add(new Replica(
                             field(value, "ip") + ":" + field(value, "port"), Integer.parseInt(field(value, "lag"))));
                 }
             } else {
-                all.put(name, value);
+                values.put(name, value);
             }
         }
-        Fields f = new Fields(all);
+        Fields f = new Fields(values);
         boolean primary = f.text("role").equals("master");
         boolean syncing = f.flag("master_sync_in_progress");
-        Endpoint source = primary || f.text("master_host").isEmpty()
+        HostPort source = primary || f.text("master_host").isEmpty()
                 ? null
-                : new Endpoint(f.text("master_host"), (int) f.number("master_port", 0));
+                : new HostPort(f.text("master_host"), (int) f.number("master_port", 0));
         long offset = f.number("master_repl_offset", 0);
         // Who has begun to take a copy of another history doesn't count its own any more, and says 1. So does a replica
         // whose link ended while it was paused. That one has all that it had: a copy begins by removing every key.
-        boolean copying = syncing || f.flag("loading") || f.flag("async_loading") || keys == 0;
-        long processed = primary || (!copying && f.number("slave_repl_offset", 0) == 1)
+        boolean resyncing = syncing || f.flag("loading") || f.flag("async_loading") || keys == 0;
+        long processed = primary || (!resyncing && f.number("slave_repl_offset", 0) == 1)
                 ? offset
                 : Math.min(offset, f.number("slave_repl_offset", 0));
-        String older = f.text("master_replid2");
-        boolean went = !older.isEmpty() && !older.equals(NO_ID) && f.number("second_repl_offset", -1) > 1;
+        String secondId = f.text("master_replid2");
+        boolean hasPrevious = !secondId.isEmpty() && !secondId.equals(NO_ID) && f.number("second_repl_offset", -1) > 1;
         return new ServerInfo(
-                new Run(
+                new Instance(
                         f.has("valkey_version") ? f.text("valkey_version") : f.text("redis_version"),
                         f.text("run_id"),
                         (int) f.number("process_id", 0),
@@ -201,11 +201,11 @@ record ServerInfo(
                 f.flag("loading") || f.flag("async_loading"),
                 new Role(
                         primary,
-                        NOBODY.equals(source) ? null : source,
+                        NO_SOURCE.equals(source) ? null : source,
                         f.has("master_failover_state")
                                 && !f.text("master_failover_state").equals("no-failover"),
                         !f.has("slave_read_only") || f.flag("slave_read_only"),
-                        (int) f.number("slave_priority", org.haarbiter.agent.engine.Observation.USUAL_PRIORITY)),
+                        (int) f.number("slave_priority", org.haarbiter.agent.engine.Observation.DEFAULT_PRIORITY)),
                 new SourceLink(
                         f.text("master_link_status").equals("up"),
                         syncing,
@@ -218,9 +218,9 @@ record ServerInfo(
                 new History(
                         processed,
                         f.text("master_replid"),
-                        went ? older : "",
-                        went ? f.number("second_repl_offset", 1) - 1 : 0),
-                List.copyOf(followers),
+                        hasPrevious ? secondId : "",
+                        hasPrevious ? f.number("second_repl_offset", 1) - 1 : 0),
+                List.copyOf(replicas),
                 new Memory(
                         keys,
                         expiring,
@@ -235,7 +235,7 @@ record ServerInfo(
                         f.number("maxclients", Long.MAX_VALUE),
                         f.number("blocked_clients", 0),
                         f.number("rejected_connections", 0)),
-                new Files(
+                new Persistence(
                         f.flag("rdb_bgsave_in_progress"),
                         f.text("rdb_last_bgsave_status").equals("err"),
                         f.flag("aof_enabled"),
@@ -245,22 +245,22 @@ record ServerInfo(
                         f.number("aof_base_size", 0)));
     }
 
-    private record Fields(Map<String, String> all) {
+    private record Fields(Map<String, String> values) {
         boolean has(String name) {
-            return all.containsKey(name);
+            return values.containsKey(name);
         }
 
         String text(String name) {
-            return all.getOrDefault(name, "");
+            return values.getOrDefault(name, "");
         }
 
         boolean flag(String name) {
             return text(name).equals("1");
         }
 
-        long number(String name, long otherwise) {
+        long number(String name, long defaultValue) {
             String value = text(name);
-            return value.isEmpty() ? otherwise : Long.parseLong(value);
+            return value.isEmpty() ? defaultValue : Long.parseLong(value);
         }
     }
 
@@ -275,17 +275,17 @@ record ServerInfo(
     }
 
     /**
-     * The server's history, as {@link org.haarbiter.words.ReplicationOffset} reads it. A server that loaded its data from a file under a
+     * The server's history, as {@link org.haarbiter.common.model.position.ReplicationOffset} reads it. A server that loaded its data from a file under a
      * new history, or was never followed, counts nothing: it mustn't look empty. The position is empty while the server takes a copy.
      */
     String position() {
         if (link.syncing() || (memory.keys() == 0 && history.offset() <= 1)) {
             return "";
         }
-        String present = history.id() + ":" + Math.max(1, history.offset());
-        return history.olderId().isEmpty() || history.olderOffset() > history.offset()
-                ? present
-                : present + "," + history.olderId() + ":" + history.olderOffset();
+        String current = history.id() + ":" + Math.max(1, history.offset());
+        return history.previousId().isEmpty() || history.previousOffset() > history.offset()
+                ? current
+                : current + "," + history.previousId() + ":" + history.previousOffset();
     }
 
     /**
@@ -293,45 +293,45 @@ record ServerInfo(
      * replica would once promoted.
      */
     boolean outOfMemory() {
-        boolean maySpare = memory.policy().startsWith("volatile-")
+        boolean canEvict = memory.policy().startsWith("volatile-")
                 ? memory.expiring() > 0
                 : !memory.policy().equals("noeviction");
-        return overLimit() && !maySpare;
+        return overLimit() && !canEvict;
     }
 
     /**
      * True for a replica that holds more than it may as a primary. That means nothing if its primary has the same limit. A full replica
      * exceeds the limit a little, since its tables and buffers aren't the primary's.
      */
-    boolean overfull() {
+    boolean isReplicaOverLimit() {
         return !role.primary() && overLimit();
     }
 
     /** True if memory use exceeds the limit. False while the server takes or reads a copy, since memory then holds two data sets. */
     private boolean overLimit() {
-        return memory.limit() > 0 && memory.used() > memory.limit() && !link.syncing() && !loading;
+        return memory.maxBytes() > 0 && memory.usedBytes() > memory.maxBytes() && !link.syncing() && !loading;
     }
 
     /** True if the server takes no client's writes, whatever its settings for replicas are. */
-    boolean closed() {
+    boolean rejectsWrites() {
         return !role.primary() && role.readOnly();
     }
 
     /** How many replicas count for {@code min-replicas-to-write} now. */
-    int acknowledgers(int lagLimitSeconds) {
-        return (int) withinLag(lagLimitSeconds).count();
+    int syncReplicaCount(int maxLagSeconds) {
+        return (int) withinLag(maxLagSeconds).count();
     }
 
-    /** The replicas that {@link #acknowledgers} counts. Redis knows them only by address. */
-    ReplicaConnections replicas(int lagLimitSeconds) {
-        List<ReplicaConnections.Connection> connections = withinLag(lagLimitSeconds)
+    /** The replicas that {@link #syncReplicaCount} counts. Redis knows them only by address. */
+    ReplicaConnections replicas(int maxLagSeconds) {
+        List<ReplicaConnections.Connection> connections = withinLag(maxLagSeconds)
                 .map(replica -> new ReplicaConnections.Connection("", replica.address()))
                 .toList();
         return ReplicaConnections.of(connections.size(), connections);
     }
 
-    private Stream<Replica> withinLag(int limitSeconds) {
-        return followers.stream().filter(replica -> replica.lagSeconds() <= limitSeconds);
+    private Stream<Replica> withinLag(int maxLagSeconds) {
+        return replicas.stream().filter(replica -> replica.lagSeconds() <= maxLagSeconds);
     }
 
     /**

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class DiskCanaryTest {
     @Test
-    void beforeAdoptionItChecksTheDirectoryAndWritesNothing(@TempDir Path work) throws Exception {
-        Path data = work.resolve("data");
+    void checksDirectoryWithoutWritingBeforeAdoption(@TempDir Path tempDir) throws Exception {
+        Path data = tempDir.resolve("data");
         AtomicBoolean adopted = new AtomicBoolean();
         try (DiskCanary canary = new DiskCanary(data, 60_000, adopted::get)) {
             canary.start();

@@ -10,28 +10,28 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
-import org.haarbiter.agent.engine.Following;
+import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.Promotion;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ServerState;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Whether a backup cluster may take over, and what it opens then. */
 class BackupClusterTest {
-    private static final Duration LIMIT = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    private ClusterOnPaper primary;
-    private ClusterOnPaper backup;
+    private FakeElasticsearchCluster primary;
+    private FakeElasticsearchCluster backup;
     private Engine engine;
 
     @BeforeEach
     void start() throws IOException {
-        primary = new ClusterOnPaper();
-        backup = new ClusterOnPaper();
+        primary = new FakeElasticsearchCluster();
+        backup = new FakeElasticsearchCluster();
         primary.documents.put("app-writes-1", 5_000);
         backup.documents.put("app-writes-1", 5_000);
         startAgent();
@@ -43,42 +43,42 @@ class BackupClusterTest {
                 null,
                 null,
                 null,
-                List.of(ClusterOnPaper.ALIAS),
+                List.of(FakeElasticsearchCluster.ALIAS),
                 "ha-checkpoint",
                 5_000,
                 5_000,
                 10,
                 false));
-        await(seen -> seen.state() == ServerState.RUNNING);
+        await(observation -> observation.state() == ServerState.RUNNING);
     }
 
     @AfterEach
-    void end() {
+    void stop() {
         engine.close();
         backup.close();
         primary.close();
     }
 
     @Test
-    void itIsComparedAgainAfterARestartOfAllItsNodes() throws EngineException {
+    void comparesAgainAfterFullClusterRestart() throws EngineException {
         follow();
-        await(seen -> seen.priority() > 0);
+        await(observation -> observation.priority() > 0);
 
         backup.incarnation = "second";
-        await(seen -> seen.instance().endsWith("second"));
+        await(observation -> observation.instance().endsWith("second"));
         follow();
-        assertThat(await(seen -> seen.priority() == 0).problems())
+        assertThat(await(observation -> observation.priority() == 0).problems())
                 .anyMatch(problem -> problem.code() == ProblemCode.ES_DATA_NOT_VERIFIED
                         && problem.message().contains(primary.address().toString()));
     }
 
     @Test
-    void anIndexThatLosesAcknowledgedWritesInACrashSpeaksAgainstIt() {
+    void asyncTranslogBlocksPromotion() {
         backup.durability.put("app-writes-1", "async");
         backup.durability.put("ha-checkpoint", "request");
-        assertThat(await(seen -> !seen.fitness().obstacles().isEmpty())
-                        .fitness()
-                        .obstacles())
+        assertThat(await(observation -> !observation.eligibility().blockers().isEmpty())
+                        .eligibility()
+                        .blockers())
                 .singleElement()
                 .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
                 .asString()
@@ -87,15 +87,15 @@ class BackupClusterTest {
                         "PUT app-writes-1/_settings {\"index.translog.durability\":\"request\"}");
 
         backup.durability.put("app-writes-1", "request");
-        await(seen -> seen.fitness().obstacles().isEmpty());
+        await(observation -> observation.eligibility().blockers().isEmpty());
     }
 
     @Test
-    void theNewestIndexTakesTheWrites() throws EngineException {
+    void newestIndexBecomesWriteIndex() throws EngineException {
         backup.documents.put("app-writes-000002", 0);
         // It opens what it has seen.
-        await(Observation::told);
-        engine.promote(new Promotion(1, "", 0), () -> true, LIMIT);
+        await(Observation::fullResponse);
+        engine.promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
         assertThat(backup.aliasChanges)
                 .singleElement()
                 .asString()
@@ -104,37 +104,37 @@ class BackupClusterTest {
     }
 
     @Test
-    void anIndexThatOnlyThePrimaryHasIsMissed() throws EngineException {
+    void reportsIndexMissingOnBackup() throws EngineException {
         primary.documents.put("app-writes-000002", 7);
         follow();
-        assertThat(await(seen -> seen.problems().toString().contains("app-writes-000002"))
+        assertThat(await(observation -> observation.problems().toString().contains("app-writes-000002"))
                         .priority())
                 .isZero();
 
         backup.documents.put("app-writes-000002", 7);
-        await(seen -> seen.priority() > 0);
+        await(observation -> observation.priority() > 0);
     }
 
     @Test
-    void nothingIsChangedBeforeAdoptionAndAdoptionIsNoRestart() throws EngineException {
+    void changesNothingBeforeAdoptionAndKeepsInstance() throws EngineException {
         backup.incarnation = "";
         backup.activePrimaries = 0;
-        Observation before = await(seen -> has(seen.problems(), ProblemCode.ES_SHARDS_NOT_STARTED));
+        Observation before = await(observation -> has(observation.problems(), ProblemCode.ES_SHARDS_NOT_STARTED));
         assertThat(before.state()).isEqualTo(ServerState.RUNNING);
-        assertThatThrownBy(() -> engine.promote(new Promotion(1, "", 0), () -> true, Duration.ofMillis(300)))
+        assertThatThrownBy(() -> engine.promote(new PromoteRequest(1, "", 0), () -> true, Duration.ofMillis(300)))
                 .hasMessageContaining("shards have not been started");
         assertThat(backup.changes).isEmpty();
 
         engine.markAdopted();
-        await(seen -> !backup.incarnation.isEmpty());
-        assertThat(engine.observe(LIMIT).instance()).isEqualTo(before.instance());
+        await(observation -> !backup.incarnation.isEmpty());
+        assertThat(engine.observe(TIMEOUT).instance()).isEqualTo(before.instance());
     }
 
     @Test
-    void closingLeavesIndicesAloneThatAreClosedAlready() throws EngineException {
+    void drainSkipsNonWriteIndices() throws EngineException {
         backup.documents.put("app-writes-000002", 0);
         backup.aliases.put("app-writes-000002", "{\"is_write_index\":true,\"index_routing\":\"a\"}");
-        engine.drain(LIMIT);
+        engine.drain(TIMEOUT);
         assertThat(backup.aliasChanges)
                 .singleElement()
                 .asString()
@@ -143,7 +143,7 @@ class BackupClusterTest {
     }
 
     @Test
-    void aRolloverOnThePrimaryOnlyBlocksPromotionUntilFixedEvenIfThePrimaryDies() throws EngineException {
+    void primaryOnlyRolloverBlocksPromotionEvenAfterPrimaryFails() throws EngineException {
         followUntilVerified();
         primary.fields.put("app-writes-000002", "{\"city\":{\"type\":\"keyword\"}}");
         primary.documents.put("app-writes-000002", 0);
@@ -155,42 +155,42 @@ class BackupClusterTest {
         awaitMismatch("index app-writes-000002 does not map field city as keyword");
 
         backup.fields.put("app-writes-000002", "{\"city\":{\"type\":\"keyword\"},\"more\":{\"type\":\"long\"}}");
-        assertThat(await(seen -> seen.fitness().obstacles().isEmpty() && backup.mismatch.isEmpty())
+        assertThat(await(observation -> observation.eligibility().blockers().isEmpty() && backup.mismatch.isEmpty())
                         .priority())
                 .isPositive();
     }
 
     @Test
-    void aDifferentAliasFilterIsRememberedByTheNextAgentUntilAPromotion() throws EngineException {
+    void aliasFilterMismatchSurvivesAgentRestartUntilPromotion() throws EngineException {
         followUntilVerified();
         primary.aliases.put("app-writes-1", "{\"filter\":{\"term\":{\"tenant\":\"a\"}}}");
-        await(seen -> !backup.mismatch.isEmpty());
+        await(observation -> !backup.mismatch.isEmpty());
         primary.close();
         engine.close();
 
         startAgent();
-        assertThat(engine.observe(LIMIT).fitness().obstacles())
+        assertThat(engine.observe(TIMEOUT).eligibility().blockers())
                 .singleElement()
                 .asString()
                 .contains("app-writes-1 has a different filter");
-        engine.promote(new Promotion(1, "", 0), () -> true, LIMIT);
-        engine.settle(LIMIT);
+        engine.promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
+        engine.finishPromotion(TIMEOUT);
         assertThat(backup.mismatch).isEmpty();
     }
 
     @Test
-    void aRecreatedIndexBlocksPromotionUntilItsDocumentsAreBack() throws EngineException {
+    void recreatedIndexBlocksPromotionUntilDocumentsMatch() throws EngineException {
         followUntilVerified();
         backup.documents.put("app-writes-1", 0);
         backup.indexUuid = "second";
         awaitMismatch("index app-writes-1 was deleted and created again");
 
         backup.documents.put("app-writes-1", 5_000);
-        await(seen -> seen.fitness().obstacles().isEmpty());
+        await(observation -> observation.eligibility().blockers().isEmpty());
     }
 
     @Test
-    void aDynamicFieldMayLandOnTheOtherSideOfARollover() throws EngineException {
+    void acceptsDynamicFieldInAdjacentRolloverIndex() throws EngineException {
         primary.documents.put("app-writes-000002", 0);
         backup.documents.put("app-writes-000002", 0);
         followUntilVerified();
@@ -199,17 +199,20 @@ class BackupClusterTest {
         awaitMismatch("index app-writes-1 does not map field note as text");
 
         backup.fields.put("app-writes-000002", dynamic);
-        await(seen -> seen.fitness().obstacles().isEmpty());
+        await(observation -> observation.eligibility().blockers().isEmpty());
     }
 
     private void followUntilVerified() throws EngineException {
         follow();
-        assertThat(await(seen -> seen.priority() > 0).fitness().obstacles()).isEmpty();
+        assertThat(await(observation -> observation.priority() > 0)
+                        .eligibility()
+                        .blockers())
+                .isEmpty();
     }
 
     private void awaitMismatch(String difference) {
-        await(seen -> has(seen.fitness().obstacles(), ProblemCode.ES_INDEX_MISMATCH)
-                && seen.fitness().obstacles().toString().contains(difference));
+        await(observation -> has(observation.eligibility().blockers(), ProblemCode.ES_INDEX_MISMATCH)
+                && observation.eligibility().blockers().toString().contains(difference));
     }
 
     private static boolean has(List<Problem> problems, ProblemCode code) {
@@ -217,17 +220,17 @@ class BackupClusterTest {
     }
 
     private void follow() throws EngineException {
-        engine.follow(new Following(primary.address(), true), LIMIT);
+        engine.follow(new FollowRequest(primary.address(), true), TIMEOUT);
     }
 
-    private Observation await(Predicate<Observation> wanted) {
-        long deadline = System.nanoTime() + LIMIT.toNanos();
+    private Observation await(Predicate<Observation> condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {
-            Observation seen = engine.observe(LIMIT);
-            if (wanted.test(seen)) {
-                return seen;
+            Observation observation = engine.observe(TIMEOUT);
+            if (condition.test(observation)) {
+                return observation;
             }
-            assertThat(System.nanoTime()).as("%s", seen).isLessThan(deadline);
+            assertThat(System.nanoTime()).as("%s", observation).isLessThan(deadline);
             LockSupport.parkNanos(10_000_000);
         }
     }

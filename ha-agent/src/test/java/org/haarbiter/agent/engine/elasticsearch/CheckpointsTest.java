@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class CheckpointsTest {
     private final Checkpoints checkpoints = new Checkpoints();
 
-    private void see(long version, long position, long millis) {
+    private void update(long version, long position, long millis) {
         ArrayNode docs = JsonNodeFactory.instance.arrayNode();
         docs.addObject()
                 .put("_id", "p")
@@ -18,19 +18,19 @@ class CheckpointsTest {
                 .putObject("_source")
                 .put("position", position)
                 .put("end", position);
-        checkpoints.saw(docs, millis * 1_000_000);
+        checkpoints.update(docs, millis * 1_000_000);
     }
 
     @Test
-    void aRestoredCheckpointDoesNotProveTheEndOfTheStream() {
-        see(8, 100, 0);
-        see(9, 110, 100);
-        assertThat(checkpoints.askedMillis(100_000_000)).isEqualTo(100);
+    void restoredCheckpointDoesNotProveStreamEnd() {
+        update(8, 100, 0);
+        update(9, 110, 100);
+        assertThat(checkpoints.endAgeMillis(100_000_000)).isEqualTo(100);
 
-        see(3, 40, 200);
-        assertThat(checkpoints.askedMillis(200_000_000)).isEqualTo(-1);
+        update(3, 40, 200);
+        assertThat(checkpoints.endAgeMillis(200_000_000)).isEqualTo(-1);
 
-        see(4, 50, 300);
-        assertThat(checkpoints.askedMillis(300_000_000)).isEqualTo(100);
+        update(4, 50, 300);
+        assertThat(checkpoints.endAgeMillis(300_000_000)).isEqualTo(100);
     }
 }

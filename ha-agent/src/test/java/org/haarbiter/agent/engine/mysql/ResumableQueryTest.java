@@ -16,12 +16,12 @@ class ResumableQueryTest {
     private static final String SQL = "SET GLOBAL super_read_only=1";
 
     private final ScriptedServer server = new ScriptedServer();
-    private final Session session = Session.over(server, "agent", "secret");
+    private final MysqlConnection session = MysqlConnection.wrap(server, "agent", "secret");
     private final ResumableQuery query = new ResumableQuery(SQL);
 
     @BeforeEach
-    void sendQueryThatTimesOut() throws SqlProblem {
-        server.respond(SessionFuzzTest.GREETING + "mysql_native_password\0");
+    void sendQueryThatTimesOut() throws MysqlException {
+        server.respond(MysqlConnectionFuzzTest.GREETING + "mysql_native_password\0");
         server.respond(OK);
         session.login(System.nanoTime());
         server.requests = 0;
@@ -29,7 +29,7 @@ class ResumableQueryTest {
     }
 
     @Test
-    void lateSuccessIsReturnedWithoutSendingAgain() throws SqlProblem {
+    void lateSuccessIsReturnedWithoutSendingAgain() throws MysqlException {
         assertTimesOut(query);
         server.respond(OK);
         assertThat(session.run(query, System.nanoTime())).hasSize(1);
@@ -37,9 +37,9 @@ class ResumableQueryTest {
     }
 
     @Test
-    void lateErrorIsReportedAndTheNextRunSendsAgain() {
+    void lateErrorIsReportedAndNextRunResends() {
         server.respond(LOCK_WAIT_TIMEOUT);
-        assertThatExceptionOfType(SqlProblem.class)
+        assertThatExceptionOfType(MysqlException.class)
                 .isThrownBy(() -> session.run(query, System.nanoTime()))
                 .matches(e -> e.code() == SqlEngine.LOCK_WAIT_TIMEOUT);
         assertTimesOut(query);
@@ -47,30 +47,30 @@ class ResumableQueryTest {
     }
 
     @Test
-    void responseToAnEarlierOperationIsDiscarded() {
+    void discardsResponseToEarlierOperation() {
         server.respond(OK);
         assertTimesOut(new ResumableQuery(SQL));
         assertThat(server.requests).isEqualTo(2);
     }
 
     @Test
-    void responseToAnInterveningStatementIsDiscarded() throws SqlProblem {
+    void discardsResponseToInterveningStatement() throws MysqlException {
         server.respond(OK);
-        session.settle(System.nanoTime());
+        session.drainPending(System.nanoTime());
         session.send("DO 0");
         server.respond(OK);
         assertTimesOut(query);
         assertThat(server.requests).isEqualTo(3);
     }
 
-    private void assertTimesOut(ResumableQuery run) {
-        assertThatExceptionOfType(SqlProblem.class)
-                .isThrownBy(() -> session.run(run, System.nanoTime()))
-                .matches(e -> e.kind() == SqlProblem.Kind.NO_ANSWER);
+    private void assertTimesOut(ResumableQuery resumable) {
+        assertThatExceptionOfType(MysqlException.class)
+                .isThrownBy(() -> session.run(resumable, System.nanoTime()))
+                .matches(e -> e.kind() == MysqlException.Kind.NO_ANSWER);
     }
 
     /** Delivers the queued packets, and times out at once when there are none. */
-    private static final class ScriptedServer implements Wire {
+    private static final class ScriptedServer implements MysqlTransport {
         private final Queue<byte[]> packets = new ArrayDeque<>();
         private int requests;
 
@@ -79,44 +79,44 @@ class ResumableQueryTest {
         }
 
         @Override
-        public int read(byte[] into, int offset, int length, long deadlineNanos) {
+        public int read(byte[] buffer, int offset, int length, long deadlineNanos) {
             byte[] packet = packets.isEmpty() ? new byte[0] : packets.remove();
-            System.arraycopy(packet, 0, into, offset, packet.length);
+            System.arraycopy(packet, 0, buffer, offset, packet.length);
             return packet.length;
         }
 
         @Override
-        public void write(byte[] from, int length, long deadlineNanos) {
+        public void write(byte[] buffer, int length, long deadlineNanos) {
             requests++;
         }
 
         @Override
-        public boolean secret() {
+        public boolean isConfidential() {
             return true;
         }
 
         @Override
-        public int mostBytes() {
+        public int maxResponseBytes() {
             return Integer.MAX_VALUE;
         }
 
         @Override
-        public boolean tellsPassword() {
+        public boolean allowsPasswordDisclosure() {
             return true;
         }
 
         @Override
-        public @Nullable String distrust() {
+        public @Nullable String trustFailure() {
             return null;
         }
 
         @Override
-        public boolean wantsTls() {
+        public boolean prefersTls() {
             return false;
         }
 
         @Override
-        public void encrypt(long deadlineNanos) {
+        public void startTls(long deadlineNanos) {
             throw new UnsupportedOperationException();
         }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.haarbiter.words.PriorPosition;
+import org.haarbiter.common.model.PriorPosition;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,12 +30,12 @@ class AofRollbackDetectorTest {
         AofRollbackDetector detector = new AofRollbackDetector(directory.resolve("state"), () -> directory);
         ServerInfo info =
                 ServerInfo.parse(role + "aof_enabled:1\ndb0:keys=5,expires=0\naof_current_size:" + bytes + "\n");
-        detector.observe(instance, info, appendfsync, !info.closed(), 0);
+        detector.observe(instance, info, appendfsync, !info.rejectsWrites(), 0);
         detector.save();
         return detector.prior(instance);
     }
 
-    private PriorPosition run(String instance, String appendfsync) {
+    private PriorPosition runAsPrimary(String instance, String appendfsync) {
         return probe(instance, "role:master\nmaster_replid:a1\nmaster_repl_offset:9000\n", appendfsync, 5_000);
     }
 
@@ -44,38 +44,38 @@ class AofRollbackDetectorTest {
     }
 
     @Test
-    void aRestartReportsTheRecordedPositionUntilTheServerIsInUseAgain() {
-        run("one", "always");
+    void restartReportsRecordedPositionUntilServerIsInUse() {
+        runAsPrimary("one", "always");
         PriorPosition prior = new PriorPosition("a1:9000", 1_024 + 3 * 100, false);
         assertThat(restart("two", 5_100)).isEqualTo(prior);
         assertThat(restart("two", 5_100)).isEqualTo(prior);
         assertThat(restart("three", 5_100)).isEqualTo(prior);
-        assertThat(run("three", "always")).isEqualTo(PriorPosition.NONE);
+        assertThat(runAsPrimary("three", "always")).isEqualTo(PriorPosition.NONE);
     }
 
     @Test
-    void aShorterFileWasRestored() {
-        run("one", "always");
+    void shorterFileIsRollback() {
+        runAsPrimary("one", "always");
         assertThat(restart("two", 4_999).rolledBack()).isTrue();
         assertThat(restart("three", 4_999).rolledBack()).isTrue();
     }
 
     @Test
-    void aPowerCutMayTakeWhatWasNotFlushed() {
-        run("one", "everysec");
+    void lossOfUnflushedBytesIsNotRollback() {
+        runAsPrimary("one", "everysec");
         assertThat(restart("two", 4_000).rolledBack()).isFalse();
     }
 
     @Test
-    void aLongerFileOfAnOlderGenerationWasRestored() throws IOException {
-        run("one", "always");
+    void longerFileOfOlderGenerationIsRollback() throws IOException {
+        runAsPrimary("one", "always");
         setGeneration(4);
         assertThat(restart("two", 80_000).rolledBack()).isTrue();
     }
 
     @Test
-    void aRewriteAfterTheRecordIsNoRestore() throws IOException {
-        run("one", "always");
+    void laterRewriteIsNotRollback() throws IOException {
+        runAsPrimary("one", "always");
         setGeneration(6);
         assertThat(restart("two", 100)).isEqualTo(PriorPosition.NONE);
     }

@@ -11,26 +11,26 @@ class ResyncSpaceCheckTest {
 
     private final ResyncSpaceCheck check = new ResyncSpaceCheck();
 
-    private ServerInfo probe(String link, long inputMegabytes, String more) {
-        ServerInfo info = ServerInfo.parse("role:slave\nmaster_host:db1\nmaster_port:6379\nmaster_link_status:" + link
-                + "\ntotal_net_repl_input_bytes:" + inputMegabytes * MB + "\n" + more);
-        check.saw(info);
+    private ServerInfo probe(String linkStatus, long inputMegabytes, String extraFields) {
+        ServerInfo info = ServerInfo.parse("role:slave\nmaster_host:db1\nmaster_port:6379\nmaster_link_status:"
+                + linkStatus + "\ntotal_net_repl_input_bytes:" + inputMegabytes * MB + "\n" + extraFields);
+        check.update(info);
         return info;
     }
 
     @Test
-    void anAttemptThatEndsAtTheFreeSpaceIsReportedUntilTheLinkIsUp() {
+    void reportsAttemptThatFillsDiskUntilLinkIsUp() {
         probe("down", 500, "");
         ServerInfo failed = probe("down", 520, "");
         assertThat(check.problem(failed, TO_DISK, 20 * MB)).asString().contains("/data", "20 MB", "DISK_FULL");
         assertThat(check.problem(failed, Map.of("repl-diskless-load", "swapdb"), 20 * MB))
                 .isNull();
         probe("up", 600, "");
-        assertThat(check.pending()).isFalse();
+        assertThat(check.isPending()).isFalse();
     }
 
     @Test
-    void attemptsThatTheNetworkInterruptsDoNotAddUp() {
+    void interruptedAttemptsDoNotAccumulate() {
         for (int input = 0; input < 100; input += 5) {
             assertThat(check.problem(probe("down", input, ""), TO_DISK, 20 * MB))
                     .isNull();
@@ -38,13 +38,13 @@ class ResyncSpaceCheckTest {
     }
 
     @Test
-    void inputFromBeforeTheLinkWentDownDoesNotCount() {
+    void ignoresBytesReceivedBeforeDisconnect() {
         probe("up", 0, "");
         assertThat(check.problem(probe("down", 500, ""), TO_DISK, MB)).isNull();
     }
 
     @Test
-    void anAnnouncedSizeIsComparedWithTheFreeSpaceAndThePartialFile() {
+    void comparesAnnouncedSizeWithFreeSpacePlusPartialFile() {
         probe("down", 0, "");
         ServerInfo syncing = probe(
                 "down",

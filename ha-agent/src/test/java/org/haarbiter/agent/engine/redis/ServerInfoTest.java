@@ -6,16 +6,16 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Objects;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Position;
-import org.haarbiter.words.PositionKind;
-import org.haarbiter.words.ReplicaConnections;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
 import org.junit.jupiter.api.Test;
 
 /** With what Redis 7.0.15 has said. */
 class ServerInfoTest {
 
-    private static String text(String name) throws IOException {
+    private static String fixture(String name) throws IOException {
         try (InputStream in = Objects.requireNonNull(ServerInfoTest.class.getResourceAsStream("/redis/" + name))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
@@ -26,56 +26,56 @@ class ServerInfoTest {
     }
 
     @Test
-    void aPrimaryWithAReplica() throws IOException {
-        ServerInfo info = ServerInfo.parse(text("primary.info"));
-        assertThat(info.run().version()).isEqualTo("7.0.15");
-        assertThat(info.run().id()).hasSize(40);
-        assertThat(info.run().processId()).isPositive();
+    void parsesPrimaryWithReplica() throws IOException {
+        ServerInfo info = ServerInfo.parse(fixture("primary.info"));
+        assertThat(info.instance().version()).isEqualTo("7.0.15");
+        assertThat(info.instance().id()).hasSize(40);
+        assertThat(info.instance().processId()).isPositive();
         assertThat(info.primary()).isTrue();
         assertThat(info.source()).isNull();
         assertThat(info.syncing()).isFalse();
         assertThat(info.loading()).isFalse();
         assertThat(info.memory().keys()).isEqualTo(2);
-        assertThat(info.followers()).hasSize(1);
-        assertThat(info.acknowledgers(10)).isEqualTo(1);
-        assertThat(info.clients().limit()).isEqualTo(10_000);
+        assertThat(info.replicas()).hasSize(1);
+        assertThat(info.syncReplicaCount(10)).isEqualTo(1);
+        assertThat(info.clients().max()).isEqualTo(10_000);
         // One connection of a client, one of the replica.
-        assertThat(info.clients().open()).isEqualTo(2);
+        assertThat(info.clients().connected()).isEqualTo(2);
         assertThat(info.position())
                 .isEqualTo(info.history().id() + ":" + info.history().offset());
     }
 
     @Test
-    void aReplicaAndThePrimaryThatItBecomes() throws IOException {
-        ServerInfo primary = ServerInfo.parse(text("primary.info"));
-        ServerInfo replica = ServerInfo.parse(text("replica.info"));
+    void parsesReplicaBeforeAndAfterPromotion() throws IOException {
+        ServerInfo primary = ServerInfo.parse(fixture("primary.info"));
+        ServerInfo replica = ServerInfo.parse(fixture("replica.info"));
         assertThat(replica.primary()).isFalse();
-        assertThat(replica.source()).isEqualTo(new Endpoint("127.0.0.1", 7801));
+        assertThat(replica.source()).isEqualTo(new HostPort("127.0.0.1", 7801));
         assertThat(replica.link().up()).isTrue();
         assertThat(replica.readOnly()).isTrue();
         assertThat(replica.role().priority()).isEqualTo(100);
         assertThat(replica.link().lastIoSeconds()).isNotNegative();
         assertThat(replica.history().id()).isEqualTo(primary.history().id());
-        ServerInfo promoted = ServerInfo.parse(text("promoted.info"));
+        ServerInfo promoted = ServerInfo.parse(fixture("promoted.info"));
         assertThat(promoted.primary()).isTrue();
         assertThat(promoted.history().id()).isNotEqualTo(replica.history().id());
-        assertThat(promoted.history().olderId()).isEqualTo(replica.history().id());
+        assertThat(promoted.history().previousId()).isEqualTo(replica.history().id());
         assertThat(position(promoted).covers(position(replica))).isTrue();
         assertThat(position(replica).covers(position(promoted))).isFalse();
     }
 
     @Test
-    void aFencedServerFollowsNobodyAndKeepsItsPosition() throws IOException {
-        ServerInfo fenced = ServerInfo.parse(text("fenced.info"));
+    void fencedServerHasNoSourceAndKeepsPosition() throws IOException {
+        ServerInfo fenced = ServerInfo.parse(fixture("fenced.info"));
         assertThat(fenced.primary()).isFalse();
         assertThat(fenced.source()).isNull();
         assertThat(fenced.link().up()).isFalse();
-        ServerInfo primary = ServerInfo.parse(text("primary.info"));
+        ServerInfo primary = ServerInfo.parse(fixture("primary.info"));
         assertThat(position(fenced).covers(position(primary))).isTrue();
     }
 
     @Test
-    void whoHoldsKeysUnderAFreshHistoryDoesNotLookEmpty() {
+    void positionIsNotEmptyWithKeysUnderNewReplicationId() {
         String base = "role:slave\nmaster_host:127.0.0.1\nmaster_port:1\nmaster_replid:" + "ab".repeat(20)
                 + "\nmaster_replid2:" + "0".repeat(40) + "\nmaster_repl_offset:0\nslave_repl_offset:1\n";
         assertThat(ServerInfo.parse(base).position()).isEmpty();
@@ -85,7 +85,7 @@ class ServerInfoTest {
 
     /** It no longer counts its own history then, though it still names it, and has it until the copy is loaded. */
     @Test
-    void whoTakesACopyClaimsNothingOfItsOldHistory() {
+    void fullResyncDiscardsOldPosition() {
         String base = "role:slave\nmaster_host:10.0.1.21\nmaster_port:6379\nmaster_link_status:down\n"
                 + "master_replid:" + "ab".repeat(20) + "\nmaster_repl_offset:5000\nslave_repl_offset:1\n";
         String keys = "db0:keys=3,expires=0,avg_ttl=0\n";
@@ -98,12 +98,12 @@ class ServerInfoTest {
     }
 
     @Test
-    void aReplicaMustHaveRoomForWhatItHolds() {
+    void detectsReplicaOverMemoryLimit() {
         String memory = "role:slave\nused_memory:1300\nmem_clients_normal:%d\nmaxmemory:1000\nmaxmemory_policy:%s\n";
         ServerInfo small = ServerInfo.parse(memory.formatted(0, "allkeys-lru"));
-        assertThat(small.overfull()).isTrue();
+        assertThat(small.isReplicaOverLimit()).isTrue();
         // What its source sends it isn't data yet.
-        assertThat(ServerInfo.parse(memory.formatted(300, "noeviction")).overfull())
+        assertThat(ServerInfo.parse(memory.formatted(300, "noeviction")).isReplicaOverLimit())
                 .isFalse();
         assertThat(ServerInfo.parse(memory.formatted(100, "noeviction")).outOfMemory())
                 .isTrue();
@@ -111,23 +111,23 @@ class ServerInfoTest {
                 .isFalse();
         // A primary lets keys go, and one that takes a copy holds two.
         assertThat(ServerInfo.parse(memory.formatted(0, "allkeys-lru").replace("slave", "master"))
-                        .overfull())
+                        .isReplicaOverLimit())
                 .isFalse();
         assertThat(ServerInfo.parse(memory.formatted(0, "allkeys-lru") + "master_sync_in_progress:1\n")
-                        .overfull())
+                        .isReplicaOverLimit())
                 .isFalse();
     }
 
     @Test
-    void onlyReplicasThatHaveEverythingAndAreQuickCount() {
+    void countsOnlyOnlineReplicasWithinMaxLag() {
         ServerInfo info = ServerInfo.parse("""
                 role:master
                 slave0:ip=10.0.1.22,port=6379,state=online,offset=14,lag=0
                 slave1:ip=10.0.1.23,port=6379,state=online,offset=14,lag=9
                 slave2:ip=10.0.1.24,port=6379,state=wait_bgsave,offset=0,lag=0
                 """);
-        assertThat(info.acknowledgers(2)).isEqualTo(1);
-        assertThat(info.acknowledgers(10)).isEqualTo(2);
+        assertThat(info.syncReplicaCount(2)).isEqualTo(1);
+        assertThat(info.syncReplicaCount(10)).isEqualTo(2);
         assertThat(info.replicas(2).connections())
                 .extracting(ReplicaConnections.Connection::address)
                 .containsExactly("10.0.1.22:6379");

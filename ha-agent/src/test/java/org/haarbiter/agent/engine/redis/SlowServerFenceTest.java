@@ -17,13 +17,13 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import org.haarbiter.agent.engine.Patience;
-import org.haarbiter.agent.engine.setup.ServerLimits;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.process.ConnectionReset;
-import org.haarbiter.agent.process.DeathWatch;
+import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.settings.Credentials;
-import org.haarbiter.words.Endpoint;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -56,10 +56,10 @@ class SlowServerFenceTest {
     }
 
     @Test
-    void aSlowPrimaryIsFencedAndItsClientsAreDisconnected() throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
+    void fencesSlowPrimaryAndDisconnectsClients() throws Exception {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
 
-        fence(() -> Math.max(0, end - System.nanoTime()));
+        fence(() -> Math.max(0, deadline - System.nanoTime()));
 
         assertThat(commands).containsSubsequence(STOP_WRITES, "CLIENT KILL TYPE pubsub");
         assertThat(process.isAlive()).isTrue();
@@ -67,25 +67,25 @@ class SlowServerFenceTest {
 
     /** The agent withdraws the remaining time once it knows that the server hangs. */
     @Test
-    void aHungPrimaryIsKilledWhenTheRemainingTimeIsWithdrawn() throws Exception {
+    void killsHungPrimaryWhenGracePeriodIsRevoked() throws Exception {
         hung = true;
-        long withdrawn = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(500);
+        long revokedNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(500);
 
-        fence(() -> System.nanoTime() - withdrawn < 0 ? TimeUnit.HOURS.toNanos(1) : 0);
+        fence(() -> System.nanoTime() - revokedNanos < 0 ? TimeUnit.HOURS.toNanos(1) : 0);
 
         assertThat(process.waitFor(30, TimeUnit.SECONDS)).isTrue();
     }
 
-    private void fence(Patience patience) throws Exception {
-        try (ServerSocket port = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    private void fence(GracePeriod gracePeriod) throws Exception {
+        try (ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
                 ServerProcess child = ServerProcess.of((int) process.pid())) {
             FutureTask<Boolean> server = new FutureTask<>(() -> {
-                serve(port);
+                serve(listener);
                 return true;
             });
             new Thread(server, "fake-redis").start();
             RedisSettings settings = new RedisSettings(
-                    new Endpoint("127.0.0.1", port.getLocalPort()),
+                    new HostPort("127.0.0.1", listener.getLocalPort()),
                     null,
                     null,
                     new Credentials("agent", "secret"),
@@ -93,37 +93,39 @@ class SlowServerFenceTest {
                     null,
                     Map.of(),
                     null,
-                    new ServerLimits(1_000, 1_000, 1_000, 2),
+                    new ServerTimeouts(1_000, 1_000, 1_000, 2),
                     directory,
                     false);
-            Links links = new Links(settings);
-            Attached attached = new Attached(child, "");
-            try (Line line = new Line(links);
-                    ConnectionReset reset = new ConnectionReset(settings.address());
-                    DeathWatch watch = new DeathWatch(settings.address(), 10, reset)) {
-                Keeping keeping = new Keeping(directory, () -> null);
-                Upkeep upkeep = new Upkeep(settings, links, () -> attached, List.of(), reset, keeping);
-                Looks looks = new Looks(settings, links, watch, upkeep, keeping);
-                looks.watched().attach(attached);
-                line.prepare(attached, System.nanoTime() + TimeUnit.SECONDS.toNanos(30));
-                new Orders(settings, links, looks, watch, reset, line, line).fence(patience);
+            RedisConnections connections = new RedisConnections(settings);
+            RedisProcess redisProcess = new RedisProcess(child, "");
+            try (ReconnectingRedisConnection connection = new ReconnectingRedisConnection(connections);
+                    ConnectionReset connectionReset = new ConnectionReset(settings.address());
+                    ExitHandler exitHandler = new ExitHandler(settings.address(), 10, connectionReset)) {
+                PersistenceLossEstimator lossEstimator = new PersistenceLossEstimator(directory, () -> null);
+                RedisHousekeeper housekeeper = new RedisHousekeeper(
+                        settings, connections, () -> redisProcess, List.of(), connectionReset, lossEstimator);
+                RedisProbe probe = new RedisProbe(settings, connections, exitHandler, housekeeper, lossEstimator);
+                probe.monitor().attach(redisProcess);
+                connection.prepare(redisProcess, System.nanoTime() + TimeUnit.SECONDS.toNanos(30));
+                new RedisOperations(settings, connections, probe, exitHandler, connectionReset, connection, connection)
+                        .fence(gracePeriod);
             }
             assertThat(server.get()).isTrue();
         }
     }
 
     /** Serves one connection until the client closes it. */
-    private void serve(ServerSocket port) throws IOException, InterruptedException {
-        try (Socket client = port.accept()) {
+    private void serve(ServerSocket listener) throws IOException, InterruptedException {
+        try (Socket client = listener.accept()) {
             BufferedReader in =
                     new BufferedReader(new InputStreamReader(client.getInputStream(), StandardCharsets.UTF_8));
             for (String header = in.readLine(); header != null; header = in.readLine()) {
-                List<String> words = new ArrayList<>();
-                for (int left = Integer.parseInt(header.substring(1)); left > 0; left--) {
+                List<String> args = new ArrayList<>();
+                for (int remaining = Integer.parseInt(header.substring(1)); remaining > 0; remaining--) {
                     String unusedLength = in.readLine();
-                    words.add(in.readLine());
+                    args.add(in.readLine());
                 }
-                String command = String.join(" ", words);
+                String command = String.join(" ", args);
                 commands.add(command);
                 if (hung && commands.contains("INFO replication")) {
                     continue;

@@ -2,7 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.master.core.hearing.View;
+import org.haarbiter.master.core.observed.GroupSnapshot;
 
 /**
  * One rule's current verdict on a group.
@@ -10,31 +10,31 @@ import org.haarbiter.master.core.hearing.View;
  * @param rule the rule
  * @param outcome {@code acts}, {@code holds}, {@code passes} or {@code not asked}
  * @param reason the evidence, or the reason that stopped the rule
- * @param advice what an operator can do about a rule that blocks
+ * @param remedy what an operator can do about a rule that blocks
  */
-public record Explanation(Rule rule, String outcome, String reason, Advice advice) {
+public record Explanation(Rule rule, String outcome, String reason, Remedy remedy) {
 
     /** The reason, followed by the remedy. */
-    public String sentence() {
-        return advice.appendTo(reason);
+    public String message() {
+        return remedy.appendTo(reason);
     }
 
     /** Each rule's verdict, in order. */
-    public static List<Explanation> all(View view) {
+    public static List<Explanation> explainAll(GroupSnapshot snapshot) {
         List<Explanation> explanations = new ArrayList<>();
-        boolean ended = false;
+        boolean decided = false;
         for (Rule rule : Rule.values()) {
-            if (ended || (view.group() == null && rule != Rule.ADOPT)) {
-                explanations.add(new Explanation(rule, "not asked", "", Advice.NONE));
+            if (decided || (snapshot.group() == null && rule != Rule.ADOPT)) {
+                explanations.add(new Explanation(rule, "not asked", "", Remedy.NONE));
                 continue;
             }
-            Verdict verdict = rule.check(view);
-            ended = !(verdict instanceof Verdict.Pass);
-            String outcome = verdict instanceof Verdict.Act ? "acts" : "passes";
+            Verdict verdict = rule.check(snapshot);
+            decided = !(verdict instanceof Verdict.Skip);
+            String outcome = verdict instanceof Verdict.Fire ? "acts" : "passes";
             explanations.add(
-                    verdict instanceof Verdict.Hold hold
-                            ? new Explanation(rule, "holds", hold.reason(), hold.advice())
-                            : new Explanation(rule, outcome, verdict.sentence(), Advice.NONE));
+                    verdict instanceof Verdict.Block block
+                            ? new Explanation(rule, "holds", block.reason(), block.remedy())
+                            : new Explanation(rule, outcome, verdict.message(), Remedy.NONE));
         }
         return explanations;
     }

@@ -2,17 +2,17 @@ package org.haarbiter.master.core.rules;
 
 import java.util.List;
 import java.util.Objects;
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.View;
-import org.haarbiter.master.core.rules.Verdict.Act;
-import org.haarbiter.master.core.rules.Verdict.Hold;
-import org.haarbiter.master.core.rules.Verdict.Pass;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
-import org.haarbiter.words.Sighting;
-import org.haarbiter.words.Unreached;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,74 +28,74 @@ final class IsolatedPrimaryRule {
     private IsolatedPrimaryRule() {}
 
     /** {@link Rule#PRIMARY_ISOLATED}. */
-    static Verdict check(View view) {
-        Group group = view.adopted();
-        Heard primary = view.heardOf(group.primary());
-        if (primary == null || !replicasReceiveNothing(view)) {
-            return new Pass(group.primary() + " is not cut off from replicas that could continue without it");
+    static Verdict check(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null || !replicasReceiveNothing(snapshot)) {
+            return new Skip(group.primary() + " is not cut off from replicas that could continue without it");
         }
-        long shortNanos = primary.since().shortNanos();
+        long shortfallNanos = primary.since().acksShortfallNanos();
         long blockedMillis = Math.max(
-                primary.sighting().waitingMillis(),
-                shortNanos == Long.MAX_VALUE ? 0 : (view.nowNanos() - shortNanos) / 1_000_000);
+                primary.report().waitingMillis(),
+                shortfallNanos == Long.MAX_VALUE ? 0 : (snapshot.nowNanos() - shortfallNanos) / 1_000_000);
         String cause = "no replica receives from " + group.primary() + ", whose commits have been blocked for "
                 + blockedMillis + " ms";
-        int timeoutMillis = view.limits().waits().noAcknowledgerMillis();
+        int timeoutMillis = snapshot.timeouts().waits().syncReplicaTimeoutMillis();
         if (blockedMillis < timeoutMillis) {
-            return new Pass(cause + "; the timeout is " + timeoutMillis + " ms");
+            return new Skip(cause + "; the timeout is " + timeoutMillis + " ms");
         }
-        List<Sighting> replicas = replicas(view);
+        List<MemberReport> replicas = replicas(snapshot);
         if (replicas.stream()
                 .map(replica -> connectFailure(group, replica))
-                .anyMatch(why -> why != null && why.refused())) {
-            return new Pass(cause + "; but it rejects the replication account, which a failover would not fix");
+                .anyMatch(failure -> failure != null && failure.rejected())) {
+            return new Skip(cause + "; but it rejects the replication account, which a failover would not fix");
         }
-        if (!isolated(view)) {
+        if (!isIsolated(snapshot)) {
             // Fewer required acks would make the lossless proof harder or impossible.
-            return blockedMillis < CONFIRMATION_MILLIS && Acknowledging.check(view) instanceof Act
-                    ? new Hold(cause + "; waiting for the replicas' agents to test their connections to it")
-                    : new Pass(cause + "; but not every replica's agent fails to connect to it");
+            return blockedMillis < CONFIRMATION_MILLIS && SemiSyncRules.check(snapshot) instanceof Fire
+                    ? new Block(cause + "; waiting for the replicas' agents to test their connections to it")
+                    : new Skip(cause + "; but not every replica's agent fails to connect to it");
         }
-        String missing = Readiness.of(view).missing();
-        return missing == null
-                ? Start.ifReachable(
-                        view, Trigger.PRIMARY_ISOLATED, cause + ", and no replica's agent can connect to it")
-                : new Pass(cause + "; but no failover is possible: " + missing);
+        String blocker = Readiness.of(snapshot).firstBlocker();
+        return blocker == null
+                ? FailoverInitiator.startIfReady(
+                        snapshot, Trigger.PRIMARY_ISOLATED, cause + ", and no replica's agent can connect to it")
+                : new Skip(cause + "; but no failover is possible: " + blocker);
     }
 
     /** True if the primary is healthy, but two or more replicas are reachable and none of them can connect to it. */
-    static boolean isolated(View view) {
-        return replicasReceiveNothing(view)
-                && replicas(view).stream()
-                        .map(replica -> connectFailure(view.adopted(), replica))
-                        .allMatch(why -> why != null && !why.refused());
+    static boolean isIsolated(GroupSnapshot snapshot) {
+        return replicasReceiveNothing(snapshot)
+                && replicas(snapshot).stream()
+                        .map(replica -> connectFailure(snapshot.adopted(), replica))
+                        .allMatch(failure -> failure != null && !failure.rejected());
     }
 
-    private static boolean replicasReceiveNothing(View view) {
-        Group group = view.adopted();
+    private static boolean replicasReceiveNothing(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Steady)
-                || !group.losslessByAcknowledgements()
+                || !group.isLosslessByAcks()
                 || !group.commitsWait()
-                || !PlannedSwitch.primaryIsWell(view, group)) {
+                || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
             return false;
         }
-        List<Sighting> replicas = replicas(view);
-        long timeoutNanos = view.silenceNanos(group.primary());
+        List<MemberReport> replicas = replicas(snapshot);
+        long timeoutNanos = snapshot.heartbeatTimeoutNanos(group.primary());
         // One replica takes over, and another must acknowledge its commits.
         return replicas.size() >= 2
                 && replicas.stream()
                         .allMatch(replica ->
-                                !replica.receiving() || Limits.nanos(replica.sourceHeardMillis()) >= timeoutNanos);
+                                !replica.receiving() || Timeouts.nanos(replica.sourceLastSeenMillis()) >= timeoutNanos);
     }
 
-    private static List<Sighting> replicas(View view) {
-        return view.reachableFollowers().stream()
-                .map(replica ->
-                        Objects.requireNonNull(view.heardOf(replica.name())).sighting())
+    private static List<MemberReport> replicas(GroupSnapshot snapshot) {
+        return snapshot.reachableReplicas().stream()
+                .map(replica -> Objects.requireNonNull(snapshot.reportOf(replica.name()))
+                        .report())
                 .toList();
     }
 
-    private static @Nullable Unreached connectFailure(Group group, Sighting replica) {
-        return replica.fitness().unreached().get(group.primary());
+    private static @Nullable ConnectivityFailure connectFailure(Group group, MemberReport replica) {
+        return replica.eligibility().connectivityFailures().get(group.primary());
     }
 }

@@ -4,18 +4,18 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import org.haarbiter.master.core.hearing.EpochReports;
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Limits;
-import org.haarbiter.master.core.hearing.View;
-import org.haarbiter.master.core.rules.Verdict.Hold;
-import org.haarbiter.master.core.rules.Verdict.Pass;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.master.core.observed.EpochReports;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.words.EpochStamp;
-import org.haarbiter.words.Goal;
-import org.haarbiter.words.Peering;
-import org.haarbiter.words.Role;
-import org.haarbiter.words.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /** Protects a group from a log that went back in time, and brings the log up to date from the agents' reports. Stateless. */
@@ -23,67 +23,69 @@ public final class LogRecovery {
     private LogRecovery() {}
 
     /** True if an agent of the adopted group knows a decision that the log lacks. */
-    public static boolean outdated(View view) {
-        Group group = view.group();
-        return group != null && !view.said().epochs().unknownTo(group).isEmpty();
+    public static boolean isOutdated(GroupSnapshot snapshot) {
+        Group group = snapshot.group();
+        return group != null && !snapshot.agents().epochs().unknownTo(group).isEmpty();
     }
 
     /** {@link Rule#LOG_OUTDATED}. */
-    static Verdict check(View view) {
-        Group group = view.adopted();
-        EpochReports epochs = view.said().epochs();
+    static Verdict check(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        EpochReports epochs = snapshot.agents().epochs();
         SortedMap<String, EpochStamp> unknown = epochs.unknownTo(group);
         if (unknown.isEmpty()) {
-            return epochs.confirms(group) ? new Pass("no agent knows more than the log") : unconfirmed(view, group);
+            return epochs.isConfirmed(group)
+                    ? new Skip("no agent knows more than the log")
+                    : blockUnconfirmed(snapshot, group);
         }
         EpochStamp newest = EpochReports.newest(unknown);
-        String fact =
+        String message =
                 "the masters have an older state than the agents, as after a restore from a backup: the log has epoch "
                         + group.epoch() + " with primary " + group.primary() + ", but lacks the decisions known to "
                         + unknown.entrySet().stream()
-                                .map(each -> each.getKey() + " (" + describe(each.getValue()) + ")")
+                                .map(entry -> entry.getKey() + " (" + describe(entry.getValue()) + ")")
                                 .collect(Collectors.joining(", "));
         // A primary that is still writable after this time has a lease from all its peers.
         long settleNanos = 2
-                * Limits.nanos(
-                        Math.max(view.limits().leaseMillis(), view.limits().silenceMillis()));
+                * Timeouts.nanos(Math.max(
+                        snapshot.timeouts().leaseMillis(), snapshot.timeouts().heartbeatTimeoutMillis()));
         long sinceNanos =
-                Math.max(epochs.lastChangeNanos(group), view.leadership().listeningSinceNanos());
-        if (view.nowNanos() - sinceNanos < settleNanos) {
-            return new Hold(
-                    fact + "; the masters wait two leases to rule out that other masters manage the group",
-                    new Advice(
+                Math.max(epochs.lastChangeNanos(group), snapshot.leadership().listeningSinceNanos());
+        if (snapshot.nowNanos() - sinceNanos < settleNanos) {
+            return new Block(
+                    message + "; the masters wait two leases to rule out that other masters manage the group",
+                    new Remedy(
                             "Wait: the masters normally catch up automatically. If this persists, other masters respond to the"
                                     + " agents: remove either those or these from the agents' settings.",
                             ""));
         }
-        Heard primary = view.heardOf(newest.primary());
-        String gap =
-                primary == null ? "no running member is known to be the primary" : gapInProof(view, primary, newest);
-        if (primary != null && gap == null) {
-            return Adoption.adopt(view, primary, false, Rule.LOG_OUTDATED.by(), fact);
+        ReceivedReport primary = snapshot.reportOf(newest.primary());
+        String proofGap =
+                primary == null ? "no running member is known to be the primary" : proofGap(snapshot, primary, newest);
+        if (primary != null && proofGap == null) {
+            return AdoptionRule.adopt(snapshot, primary, false, Rule.LOG_OUTDATED.actor(), message);
         }
-        Advice promote = view.in(ServerState.RUNNING, newest.primary())
-                ? Advice.run(
+        Remedy promote = snapshot.isInState(ServerState.RUNNING, newest.primary())
+                ? Remedy.run(
                         "To continue with the newest primary and give up any data that only other members have",
                         "promote " + group.name() + " " + newest.primary() + " --accept-data-loss")
-                : new Advice(
+                : new Remedy(
                         "Or name the member with the newest data: 'hactl promote " + group.name()
                                 + " MEMBER --reason ...'.",
                         "");
-        return new Hold(fact + "; " + gap, promote.after("Start the servers and agents of all members."));
+        return new Block(message + "; " + proofGap, promote.precededBy("Start the servers and agents of all members."));
     }
 
-    private static Hold unconfirmed(View view, Group group) {
-        SortedMap<String, EpochStamp> stamps = view.said().epochs().stamps();
+    private static Block blockUnconfirmed(GroupSnapshot snapshot, Group group) {
+        SortedMap<String, EpochStamp> stamps = snapshot.agents().epochs().stamps();
         List<String> missing = group.members().keySet().stream()
                 .filter(member -> !stamps.containsKey(member))
                 .toList();
-        Advice promote = Advice.adopts(view, "", "If no other member has newer data");
-        return new Hold(
+        Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
+        return new Block(
                 "too few agents have reported since this master started to rule out a newer epoch than " + group.epoch()
                         + ", which a log restored from a backup would lack",
-                promote.after("Start the agents of " + String.join(", ", missing) + "."));
+                promote.precededBy("Start the agents of " + String.join(", ", missing) + "."));
     }
 
     static String describe(EpochStamp stamp) {
@@ -92,11 +94,11 @@ public final class LogRecovery {
     }
 
     /** Why it is not proved that the primary of the newest unknown stamp has all data and is the only writer; null if it is. */
-    private static @Nullable String gapInProof(View view, Heard primary, EpochStamp newest) {
-        Group group = view.adopted();
-        EpochReports epochs = view.said().epochs();
+    private static @Nullable String proofGap(GroupSnapshot snapshot, ReceivedReport primary, EpochStamp newest) {
+        Group group = snapshot.adopted();
+        EpochReports epochs = snapshot.agents().epochs();
         String name = newest.primary();
-        if (!view.in(ServerState.RUNNING, name) || primary.sighting().rebuilding()) {
+        if (!snapshot.isInState(ServerState.RUNNING, name) || primary.report().rebuilding()) {
             return name + " is not running with complete data";
         }
         TreeSet<String> others = new TreeSet<>(group.members().keySet());
@@ -110,8 +112,10 @@ public final class LogRecovery {
                     && !stamp.primary().equals(name)) {
                 return "the histories have diverged: " + other + " knows " + describe(stamp);
             }
-            Heard heard = view.heardOf(other);
-            if (heard != null && view.fresh(other) && heard.sighting().writable()) {
+            ReceivedReport lastReport = snapshot.reportOf(other);
+            if (lastReport != null
+                    && snapshot.isFresh(other)
+                    && lastReport.report().writable()) {
                 return other + " is writable";
             }
         }
@@ -125,52 +129,54 @@ public final class LogRecovery {
             return "no other member confirms that " + name + " is the primary";
         }
         boolean leasedByPeers = epochs.unknownTo(group).containsKey(name);
-        if (primary.sighting().openEpoch() == newest.epoch() && (leasedByPeers || epochs.enoughReported(group))) {
-            return otherWriter(view, primary);
+        if (primary.report().writableEpoch() == newest.epoch() && (leasedByPeers || epochs.enoughReported(group))) {
+            return otherWriter(snapshot, primary);
         }
-        if (!primary.sighting().historyComplete()) {
+        if (!primary.report().historyComplete()) {
             return name + " was restarted and may have lost acknowledged writes";
         }
-        if (!primary.applied().covers(primary.received()) && !primary.sighting().writable()) {
+        if (!primary.applied().covers(primary.received()) && !primary.report().writable()) {
             return name + " has not applied all that it received";
         }
         // A primary that was only fenced because a peer is down has lost nothing, and need not wait for that peer.
-        boolean onlyFenced = primary.sighting().fencedEpoch() == newest.epoch()
-                && primary.since().stateNanos() == primary.since().firstNanos()
-                && askingPeers(primary)
+        boolean onlyFenced = primary.report().fencedEpoch() == newest.epoch()
+                && primary.since().stateNanos() == primary.since().firstSeenNanos()
+                && isRequestingPeerLease(primary)
                 && epochs.enoughReported(group);
         for (String other : others) {
-            Heard heard = view.heardOf(other);
-            if (heard == null || !view.in(ServerState.RUNNING, other)) {
+            ReceivedReport lastReport = snapshot.reportOf(other);
+            if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, other)) {
                 if (!onlyFenced) {
                     return name + " has no lease, and the data of " + other + " is unknown";
                 }
-            } else if (!primary.received().covers(heard.received())) {
+            } else if (!primary.received().covers(lastReport.received())) {
                 return other + " has data that " + name + " is not known to have";
             }
         }
-        return otherWriter(view, primary);
+        return otherWriter(snapshot, primary);
     }
 
     /** True if the member's agent still has a primary's goal, and so keeps asking its peers for a lease. */
-    private static boolean askingPeers(Heard member) {
-        return !member.sighting().peering().list().isEmpty();
+    private static boolean isRequestingPeerLease(ReceivedReport member) {
+        return !member.report().peerLeaseStatus().peerNames().isEmpty();
     }
 
     /** Why another member may take writes under a lease although it is not seen doing so; null if none can. */
-    public static @Nullable String otherWriter(View view, Heard target) {
-        Group group = view.group();
-        String name = target.sighting().member();
-        if (group != null && !group.primary().equals(name) && !view.closingOver(group.primary())) {
+    public static @Nullable String otherWriter(GroupSnapshot snapshot, ReceivedReport target) {
+        Group group = snapshot.group();
+        String name = target.report().member();
+        if (group != null && !group.primary().equals(name) && !snapshot.fenceDeadlinePassed(group.primary())) {
             return "the lease of " + group.primary() + " has not expired yet";
         }
-        if (target.sighting().openEpoch() == 0) {
-            for (Heard heard : view.heard().values()) {
-                Peering peering = heard.sighting().peering();
-                boolean toTarget =
-                        askingPeers(target) && peering.stamp().primary().equals(name);
-                if (view.fresh(heard.sighting().member()) && peering.promised() && !toTarget) {
-                    return "a lease that the agent of " + heard.sighting().member()
+        if (target.report().writableEpoch() == 0) {
+            for (ReceivedReport lastReport : snapshot.reports().values()) {
+                PeerLeaseStatus peerLeaseStatus = lastReport.report().peerLeaseStatus();
+                boolean grantedToTarget = isRequestingPeerLease(target)
+                        && peerLeaseStatus.stamp().primary().equals(name);
+                if (snapshot.isFresh(lastReport.report().member())
+                        && peerLeaseStatus.leaseGranted()
+                        && !grantedToTarget) {
+                    return "a lease that the agent of " + lastReport.report().member()
                             + " granted to a primary may still be valid";
                 }
             }
@@ -179,14 +185,14 @@ public final class LogRecovery {
     }
 
     /**
-     * Restricts a goal while {@link EpochReports#blocks} holds. No replica gets a goal, so none is repointed or resynchronized. A primary
+     * Restricts a goal while {@link EpochReports#blocksDecisions} holds. No replica gets a goal, so none is repointed or resynchronized. A primary
      * that the log does not know continues on its peers' leases. The log's primary is fenced if a member knows that it was replaced.
      *
      * @param goal the member's goal according to the log
      * @return null if the member gets no answer
      */
-    public static @Nullable Goal restrict(Goal goal, Group group, Heard member, EpochReports epochs) {
-        String name = member.sighting().member();
+    public static @Nullable Goal restrict(Goal goal, Group group, ReceivedReport member, EpochReports epochs) {
+        String name = member.report().member();
         SortedMap<String, EpochStamp> unknown = epochs.unknownTo(group);
         if (!name.equals(group.primary()) || unknown.containsKey(name)) {
             return null;
@@ -194,11 +200,12 @@ public final class LogRecovery {
         unknown.keySet().retainAll(group.members().keySet());
         if (!unknown.isEmpty() && !EpochReports.newest(unknown).primary().equals(name)) {
             // An agent that has had no goal cannot open its server, which may be replicating from the newer primary.
-            return member.sighting().writable() || member.sighting().acceptedEpoch() > 0
-                    ? Goals.fenced(goal.term(), group, "other members know a decision that the masters' log lacks")
+            return member.report().writable() || member.report().acceptedEpoch() > 0
+                    ? GoalPlanner.fencedGoal(
+                                    goal.term(), group, "other members know a decision that the masters' log lacks")
                             .withStamp(group.stamp())
                     : null;
         }
-        return goal.role() == Role.PRIMARY && member.sighting().writable() ? goal : null;
+        return goal.role() == TargetRole.PRIMARY && member.report().writable() ? goal : null;
     }
 }

@@ -2,16 +2,16 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.master.core.hearing.Heard;
-import org.haarbiter.master.core.hearing.Suitability;
-import org.haarbiter.master.core.hearing.View;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
-import org.haarbiter.words.ServerState;
-import org.haarbiter.words.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,33 +19,33 @@ import org.jspecify.annotations.Nullable;
  * {@code status}, metrics and the Sentinel port show it.
  *
  * @param candidates the names of the replicas that could take over automatically
- * @param spare how many replicas may be lost before a failover isn't possible any more; negative if too few are left
- * @param obstacles every reason why no failover could succeed, without a subject; empty if a failover could. A pause and the {@link
+ * @param spareReplicas how many replicas may be lost before a failover isn't possible any more; negative if too few are left
+ * @param blockers every reason why no failover could succeed, without a subject; empty if a failover could. A pause and the {@link
  *     #cooldown} are not among them, since they do not stop a manual failover
- * @param advice what an operator can do about the first obstacle once the primary is lost. Unlike the obstacle's own remedy it may
+ * @param remedy what an operator can do about the first obstacle once the primary is lost. Unlike the obstacle's own remedy it may
  *     accept data loss
  */
-public record Readiness(List<String> candidates, int spare, List<Problem> obstacles, Advice advice) {
+public record Readiness(List<String> candidates, int spareReplicas, List<Problem> blockers, Remedy remedy) {
 
     /** Copies the collections. */
     public Readiness {
         candidates = List.copyOf(candidates);
-        obstacles = List.copyOf(obstacles);
+        blockers = List.copyOf(blockers);
     }
 
-    /** The first obstacle with its {@link #advice}, as text; null if a failover could succeed. */
-    public @Nullable String missing() {
-        return obstacles.isEmpty() ? null : advice.appendTo(obstacles.get(0).message());
+    /** The first obstacle with its {@link #remedy}, as text; null if a failover could succeed. */
+    public @Nullable String firstBlocker() {
+        return blockers.isEmpty() ? null : remedy.appendTo(blockers.get(0).message());
     }
 
     /** The cooldown that delays the next automatic failover of an adopted group, without a subject; null if there is none. */
-    public static @Nullable Problem cooldown(View view) {
-        long remaining = view.blockedMillis();
+    public static @Nullable Problem cooldown(GroupSnapshot snapshot) {
+        long remaining = snapshot.cooldownRemainingMillis();
         if (remaining == 0) {
             return null;
         }
-        int failovers = view.adopted().history().streak().failovers();
-        return Advice.run("To clear the cooldown", "ack " + view.name())
+        int failovers = snapshot.adopted().history().consecutiveFailovers().count();
+        return Remedy.run("To clear the cooldown", "ack " + snapshot.name())
                 .problem(
                         ProblemCode.FAILOVER_COOLDOWN,
                         Severity.WARNING,
@@ -54,122 +54,127 @@ public record Readiness(List<String> candidates, int spare, List<Problem> obstac
     }
 
     /** Judges an adopted group. Same view, same answer. */
-    public static Readiness of(View view) {
-        Group group = view.adopted();
-        boolean isolated = IsolatedPrimaryRule.isolated(view);
+    public static Readiness of(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        boolean isolated = IsolatedPrimaryRule.isIsolated(snapshot);
         // A replica is not at fault for receiving nothing from an isolated primary.
-        boolean open = PlannedSwitch.primaryIsWell(view, group) && !isolated;
+        boolean primaryWritable = SwitchoverInitiator.isPrimaryHealthy(snapshot, group) && !isolated;
         List<String> candidates = new ArrayList<>();
-        List<String> unfit = new ArrayList<>();
-        for (Member follower : group.followers()) {
-            String reason = reason(view, follower, open, isolated);
+        List<String> ineligible = new ArrayList<>();
+        for (Member replica : group.replicas()) {
+            String reason = ineligibleReason(snapshot, replica, primaryWritable, isolated);
             if (reason == null) {
-                candidates.add(follower.name());
+                candidates.add(replica.name());
             } else {
-                unfit.add(reason);
+                ineligible.add(reason);
             }
         }
-        String reasons = unfit.isEmpty() ? "the group has none" : String.join("; ", unfit);
-        return of(view, candidates, candidates.isEmpty() ? reasons : null);
+        String reasons = ineligible.isEmpty() ? "the group has none" : String.join("; ", ineligible);
+        return of(snapshot, candidates, candidates.isEmpty() ? reasons : null);
     }
 
     /**
      * The reason why no failover to this member could end well, apart from reasons against its automatic promotion; null if a failover
      * could.
      */
-    public static @Nullable String missingFor(View view, String target) {
-        Group group = view.adopted();
-        Heard heard = view.heardOf(target);
-        String beyond = heard == null || group.durability() != Durability.BOUNDED ? null : view.beyondBound(heard);
-        return of(view, List.of(), beyond).missing();
+    public static @Nullable String blockerFor(GroupSnapshot snapshot, String target) {
+        Group group = snapshot.adopted();
+        ReceivedReport lastReport = snapshot.reportOf(target);
+        String lagViolation = lastReport == null || group.durability() != Durability.BOUNDED
+                ? null
+                : snapshot.lagLimitViolation(lastReport);
+        return of(snapshot, List.of(), lagViolation).firstBlocker();
     }
 
     /** The number of replicas that must be reachable for a failover. */
-    private static int needed(Group group) {
-        return group.losslessByAcknowledgements() && group.acknowledgers() > 0 ? group.sealsNeeded() : 1;
+    private static int requiredReplicas(Group group) {
+        return group.isLosslessByAcks() && group.requiredAcks() > 0 ? group.requiredSeals() : 1;
     }
 
     /**
      * The number of reachable replicas. A proof counts only replicas that still hold all that they have acknowledged. Once the primary
      * is lost a switch begins all the same, since a returning replica may complete the proof.
      */
-    private static int reachable(View view) {
-        Group group = view.adopted();
-        boolean whole = group.losslessByAcknowledgements() && PlannedSwitch.primaryIsWell(view, group);
-        return (int) view.reachableFollowers().stream()
-                .map(follower -> view.heardOf(follower.name()))
-                .filter(heard -> !whole || (heard != null && heard.sighting().historyComplete()))
+    private static int reachableReplicas(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        boolean needsCompleteHistory =
+                group.isLosslessByAcks() && SwitchoverInitiator.isPrimaryHealthy(snapshot, group);
+        return (int) snapshot.reachableReplicas().stream()
+                .map(replica -> snapshot.reportOf(replica.name()))
+                .filter(lastReport -> !needsCompleteHistory
+                        || (lastReport != null && lastReport.report().historyComplete()))
                 .count();
     }
 
     /**
      * Collects the obstacles.
      *
-     * @param noCandidate why no replica is eligible; null if one is
+     * @param noCandidateReason why no replica is eligible; null if one is
      */
-    private static Readiness of(View view, List<String> candidates, @Nullable String noCandidate) {
-        Group group = view.adopted();
-        int reachable = reachable(view);
-        int needed = needed(group);
-        List<Problem> obstacles = new ArrayList<>();
-        if (group.losslessByAcknowledgements() && group.acknowledgers() == 0) {
-            obstacles.add(Problem.critical(
+    private static Readiness of(GroupSnapshot snapshot, List<String> candidates, @Nullable String noCandidateReason) {
+        Group group = snapshot.adopted();
+        int reachable = reachableReplicas(snapshot);
+        int required = requiredReplicas(group);
+        List<Problem> blockers = new ArrayList<>();
+        if (group.isLosslessByAcks() && group.requiredAcks() == 0) {
+            blockers.add(Problem.critical(
                     ProblemCode.SEMI_SYNC_NOT_ACTIVE,
                     "Commits of " + group.primary()
                             + " are not known to wait for acknowledgements, so a failover could lose writes.",
                     "Bring a replica up: commits wait again once it has caught up. If one is attached already, check that"
                             + " semi-sync replication is installed."));
         }
-        Problem unmanaged = UnmanagedAcksRule.problem(view);
+        Problem unmanaged = UnmanagedAcksRule.problem(snapshot);
         if (unmanaged != null) {
-            obstacles.add(unmanaged);
+            blockers.add(unmanaged);
         }
-        if (reachable < needed) {
-            String few = "Only " + reachable + " of the " + needed + " replicas that a failover needs ";
-            obstacles.add(
-                    reachable < view.reachableFollowers().size()
+        if (reachable < required) {
+            String prefix = "Only " + reachable + " of the " + required + " replicas that a failover needs ";
+            blockers.add(
+                    reachable < snapshot.reachableReplicas().size()
                             ? Problem.critical(
                                     ProblemCode.TOO_FEW_REPLICAS,
-                                    few + "are known to have all writes that they acknowledged.",
+                                    prefix + "are known to have all writes that they acknowledged.",
                                     "Wait until the others have caught up.")
                             : Problem.critical(
-                                    ProblemCode.TOO_FEW_REPLICAS, few + "are reachable.", "Bring replicas up."));
+                                    ProblemCode.TOO_FEW_REPLICAS, prefix + "are reachable.", "Bring replicas up."));
         }
-        if (noCandidate != null) {
-            obstacles.add(Problem.critical(
+        if (noCandidateReason != null) {
+            blockers.add(Problem.critical(
                     ProblemCode.NO_ELIGIBLE_CANDIDATE,
-                    Problem.sentence("No replica could take over: " + noCandidate),
+                    Problem.withPeriod("No replica could take over: " + noCandidateReason),
                     "Make at least one replica eligible."));
         }
-        Advice advice = obstacles.isEmpty()
-                ? Advice.NONE
-                : obstacles.get(0).code() == ProblemCode.TOO_FEW_REPLICAS
-                                || (unmanaged != null && PlannedSwitch.primaryIsWell(view, group))
-                        ? Advice.of(obstacles.get(0))
-                        : Advice.overrides(view);
-        return new Readiness(candidates, reachable - needed, obstacles, advice);
+        Remedy remedy = blockers.isEmpty()
+                ? Remedy.NONE
+                : blockers.get(0).code() == ProblemCode.TOO_FEW_REPLICAS
+                                || (unmanaged != null && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))
+                        ? Remedy.of(blockers.get(0))
+                        : Remedy.manualRecovery(snapshot);
+        return new Readiness(candidates, reachable - required, blockers, remedy);
     }
 
     /** Why a replica is not eligible, including its name; null if it is. */
-    private static @Nullable String reason(View view, Member follower, boolean open, boolean isolated) {
-        String name = follower.name();
-        Heard heard = view.heardOf(name);
-        if (heard == null || !view.in(ServerState.RUNNING, name)) {
+    private static @Nullable String ineligibleReason(
+            GroupSnapshot snapshot, Member replica, boolean primaryWritable, boolean isolated) {
+        String name = replica.name();
+        ReceivedReport lastReport = snapshot.reportOf(name);
+        if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, name)) {
             return name + ": it isn't known to run";
         }
-        String unfit = Suitability.unfit(view, follower);
-        if (unfit != null) {
-            return name + ": " + unfit;
+        String ineligibleReason = EligibilityCheck.ineligibleReason(snapshot, replica);
+        if (ineligibleReason != null) {
+            return name + ": " + ineligibleReason;
         }
-        if (open && !heard.replicates() && !view.attaching()) {
-            return heard.sighting().receiving()
+        if (primaryWritable && !lastReport.isReplicating() && !snapshot.replicasAttaching()) {
+            return lastReport.report().receiving()
                     ? name + ": it doesn't apply what it receives"
-                    : name + ": it receives nothing from " + view.adopted().primary();
+                    : name + ": it receives nothing from " + snapshot.adopted().primary();
         }
-        Group group = view.adopted();
-        if (isolated && !heard.received().covers(group.floorPosition())) {
+        Group group = snapshot.adopted();
+        if (isolated && !lastReport.received().covers(group.floorPosition())) {
             return name + ": it is missing transactions that " + group.primary() + " had when it became the primary";
         }
-        return group.durability() == Durability.BOUNDED ? view.beyondBound(heard) : null;
+        return group.durability() == Durability.BOUNDED ? snapshot.lagLimitViolation(lastReport) : null;
     }
 }

@@ -1,8 +1,8 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.function.Function;
-import org.haarbiter.master.core.hearing.View;
-import org.haarbiter.master.core.rules.Verdict.Pass;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 public enum Rule {
     ADOPT(
             "A group is adopted once every expected member is heard of, one follows nobody, all others follow it, and nothing speaks against it.",
-            Adoption::check),
+            AdoptionRule::check),
     LOG_OUTDATED(
             "Nothing is decided while an agent knows a decision that the log lacks, or too few agents have reported to tell; the group is adopted again once its members prove which is the primary.",
             LogRecovery::check),
@@ -21,116 +21,118 @@ public enum Rule {
             UnmanagedAcksRule::check),
     COMPLETE(
             "A switch is complete when the new primary says that it opened writes under the switch's epoch.",
-            Promoted::complete),
+            PromotionRules::checkComplete),
     CANDIDATE_LOST(
             "A candidate that dies, hangs or falls silent before it has opened is given up for another; so is one that gets nowhere, where another could open at once.",
-            Promoted::lost),
+            PromotionRules::checkCandidateLost),
     PREPARE(
             "Before a planned switch the candidate catches up and another replica goes over to it; then the primary is drained.",
-            Preparation::check),
+            CatchUpRules::check),
     DRAIN_LOST(
             "A planned switch becomes an unplanned one when the old primary is lost while it is drained.",
-            Drained::lost),
+            DrainRules::checkPrimaryLost),
     CHOOSE_DRAINED(
             "In a planned switch the candidate is chosen once it holds everything that the drained primary has.",
-            Drained::choose),
+            DrainRules::selectCandidate),
     ABANDON(
             "A planned switch whose primary can't be drained, or whose candidate doesn't catch up in time, is given up.",
-            Drained::abandon),
+            DrainRules::checkAbort),
     CHOOSE_SEALED(
             "After a failure the candidate is chosen when it is proved that the old primary can't write and nothing is lost.",
-            Choice::check),
+            CandidateSelector::check),
     NAMES_PUBLISHED(
             "The DNS part of a switch is complete when every authoritative server shows the new epoch.",
-            Published::switched),
+            DnsRules::checkPublished),
     CLASS_GONE(
             "A traffic class that was removed is forgotten once no DNS server shows its name any more.",
-            Published::classGone),
+            DnsRules::checkClassRemoved),
     ACKNOWLEDGERS_DRIFTED(
             "Where somebody else made commits wait for fewer acknowledgements, the log says so before they wait again.",
-            Acknowledging::drifted),
-    PAUSE_OVER("A pause that was set for a while ends by itself.", Paused::over),
-    DOWNTIME_OVER("A member's maintenance ends by itself once its time is over.", Paused::downtimeOver),
+            SemiSyncRules::checkDrift),
+    PAUSE_OVER("A pause that was set for a while ends by itself.", PauseRules::checkPauseExpired),
+    DOWNTIME_OVER("A member's maintenance ends by itself once its time is over.", PauseRules::checkDowntimeExpired),
     DRILL(
             "In a drill that kills the primary's server the rules for lost primaries do the rest; one that hits nothing ends.",
-            Drilled::check),
+            DrillRule::check),
     REOPEN_PAUSED(
             "A primary that is restarted while its group is paused opens again. If it has lost writes, a replica that has them is promoted.",
-            Paused::reopen),
-    PAUSED("A pause stops everything automatic; commands still work.", Paused::check),
-    PRIMARY_DEAD("When the primary's process has ended, a replica takes over.", Lost::dead),
+            PauseRules::checkRestartWhilePaused),
+    PAUSED("A pause stops everything automatic; commands still work.", PauseRules::check),
+    PRIMARY_DEAD("When the primary's process has ended, a replica takes over.", PrimaryFailureRules::checkDead),
     PRIMARY_RESTARTED(
             "A primary that was restarted comes up fenced; it opens again, or a replica does, under a new epoch.",
-            Lost::restarted),
+            PrimaryFailureRules::checkRestarted),
     PRIMARY_HUNG(
-            "When the primary's process lives but answers nothing, it is killed and a replica takes over.", Lost::hung),
+            "When the primary's process lives but answers nothing, it is killed and a replica takes over.",
+            PrimaryFailureRules::checkHung),
     PRIMARY_RESET(
             "When the log of a MySQL or MariaDB primary was reset, a replica takes over, which has everything from before; later writes may be lost, and the old primary must be rebuilt.",
-            Lost::reset),
+            PrimaryFailureRules::checkReset),
     PRIMARY_SILENT(
             "When neither the masters nor its replicas hear of the primary any more, a replica takes over.",
-            Silence::check),
+            PrimaryUnreachableRule::check),
     PRIMARY_ISOLATED(
             "When commits wait because no replica can connect to the primary, a replica takes over, provided that the failover is lossless and another replica can acknowledge.",
             IsolatedPrimaryRule::check),
     SWITCH_SCHEDULED(
             "A planned switch that a person has scheduled is made when its time has come, or given up where it can't be made within ten minutes of it.",
-            PlannedSwitch::scheduled),
-    FEWER_ACKNOWLEDGERS("Before commits may wait for fewer acknowledgements, the log says so.", Acknowledging::fewer),
+            SwitchoverInitiator::checkScheduled),
+    FEWER_ACKNOWLEDGERS(
+            "Before commits may wait for fewer acknowledgements, the log says so.", SemiSyncRules::checkDecrease),
     ACKNOWLEDGERS_LOST(
             "When too few are left to acknowledge, commits wait for fewer; for none only where the group's policy says so.",
-            Acknowledging::check),
+            SemiSyncRules::check),
     MEMBER_AWAY(
             "A replica whose server has ended, that lacks what the primary has purged, or that a person has taken out of service, stops counting, once all others hold everything it can have acknowledged.",
-            Membership::leaving),
+            MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
             "A fenced member whose history is part of the primary's follows it. One that comes and goes without end waits for up to 20 s each time.",
-            Membership::joining),
+            MembershipRules::checkJoin),
     MEMBER_COPIES(
             "A fenced Redis member that holds what the primary lacks has it saved, and takes a copy of the data.",
-            Membership::copying),
+            MembershipRules::checkResync),
     PEERS(
             "Whoever may be promoted must permit a primary to go on without masters; the log says so before it counts.",
-            Permitting::check),
+            PeerLeaseRule::check),
     MORE_ACKNOWLEDGERS(
             "Once commits wait for more acknowledgements, the log says so, and proofs may count on it.",
-            Acknowledging::more),
+            SemiSyncRules::checkIncrease),
     EVACUATE(
             "A group whose primary is in an evacuated site is switched over to a member elsewhere, as planned.",
-            Relocation::away),
+            EvacuationRules::checkEvacuate),
     RETURN(
             "A group that left an evacuated site is switched back, as planned, once a person wants it back.",
-            Relocation::back);
+            EvacuationRules::checkFailback);
 
-    private final String sentence;
+    private final String description;
 
     /** A static function without state of its own. */
     @SuppressWarnings("ImmutableEnumChecker")
-    private final Function<View, Verdict> check;
+    private final Function<GroupSnapshot, Verdict> check;
 
-    Rule(String sentence, Function<View, Verdict> check) {
-        this.sentence = sentence;
+    Rule(String description, Function<GroupSnapshot, Verdict> check) {
+        this.description = description;
         this.check = check;
     }
 
     /** The rule's description, for operators. */
-    public String sentence() {
-        return sentence;
+    public String description() {
+        return description;
     }
 
     /** The rule's verdict on this view. Every rule but {@link #ADOPT} needs an adopted group. Same view, same verdict. */
-    public Verdict check(View view) {
-        return check.apply(view);
+    public Verdict check(GroupSnapshot snapshot) {
+        return check.apply(snapshot);
     }
 
     /** The first verdict that acts or holds; null where every rule passes. */
-    public static @Nullable Verdict decide(View view) {
+    public static @Nullable Verdict decide(GroupSnapshot snapshot) {
         for (Rule rule : values()) {
-            Verdict verdict = rule.check(view);
-            if (!(verdict instanceof Pass)) {
+            Verdict verdict = rule.check(snapshot);
+            if (!(verdict instanceof Skip)) {
                 return verdict;
             }
-            if (view.group() == null) {
+            if (snapshot.group() == null) {
                 return null;
             }
         }
@@ -138,7 +140,7 @@ public enum Rule {
     }
 
     /** The name that stands in the switch log. */
-    String by() {
+    String actor() {
         return "rule " + name();
     }
 }

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.words.Printable;
+import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
  * One line of the switch log: a committed entry, rendered.
@@ -27,21 +27,21 @@ public record AuditEvent(
         String text,
         SortedMap<String, String> details) {
     /**
-     * The maximum length of the text and the details, in characters. Every master keeps {@link ClusterState#RECENT_LIMIT} events in its
+     * The maximum length of the text and the details, in characters. Every master keeps {@link ClusterState#MAX_RECENT_EVENTS} events in its
      * memory.
      */
-    private static final int LONGEST = 10_000;
+    private static final int MAX_LENGTH = 10_000;
 
     /** The length up to which a text is never cut. So names, numbers and times stay whole, however many there are. */
-    private static final int SHORT = 200;
+    private static final int MIN_TRUNCATED_LENGTH = 200;
 
     /** Copies the details. Where all is too long, no text keeps more than its share. */
     public AuditEvent {
         TreeMap<String, String> copy = new TreeMap<>(details);
-        if (text.length() + copy.values().stream().mapToInt(String::length).sum() > LONGEST) {
-            int share = Math.max(SHORT, LONGEST / (copy.size() + 1));
-            text = Printable.cut(text, share);
-            copy.replaceAll((name, value) -> Printable.cut(value, share));
+        if (text.length() + copy.values().stream().mapToInt(String::length).sum() > MAX_LENGTH) {
+            int maxValueLength = Math.max(MIN_TRUNCATED_LENGTH, MAX_LENGTH / (copy.size() + 1));
+            text = TextSanitizer.truncate(text, maxValueLength);
+            copy.replaceAll((name, value) -> TextSanitizer.truncate(value, maxValueLength));
         }
         details = Collections.unmodifiableSortedMap(copy);
     }

@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
 public record CheckedEndpoint(String address, String site, int weight, int order, long capacity, State state) {
 
     /** The most that a weight and an order may be. */
-    public static final int MOST_WEIGHT = 1_000;
+    public static final int MAX_WEIGHT = 1_000;
 
     /** The most that a capacity and a load may be. */
-    public static final long MOST_CAPACITY = 1_000_000_000;
+    public static final long MAX_CAPACITY = 1_000_000_000;
 
     /** An endpoint's health, as a quorum of masters found it. */
     public enum Health {
@@ -31,7 +31,7 @@ public record CheckedEndpoint(String address, String site, int weight, int order
     }
 
     /** An operator's order for an endpoint. */
-    public enum Order {
+    public enum OverrideMode {
         /** No clients are to be sent to the endpoint: it is under maintenance. */
         DRAINED,
         /** Clients are sent to the endpoint, whatever the checks find. */
@@ -40,12 +40,12 @@ public record CheckedEndpoint(String address, String site, int weight, int order
         HELD_OUT;
 
         /** True if this order keeps clients away from the endpoint. */
-        public boolean keepsOut() {
+        public boolean excludes() {
             return this != HELD_IN;
         }
 
         /** The order as text for operators. */
-        public String words() {
+        public String describe() {
             return switch (this) {
                 case DRAINED -> "drained";
                 case HELD_IN -> "held in";
@@ -59,38 +59,38 @@ public record CheckedEndpoint(String address, String site, int weight, int order
      *
      * @param sinceMillis the leader's wall clock; a label for people
      */
-    public record ByHand(Order order, String by, String reason, long sinceMillis) {}
+    public record ManualOverride(OverrideMode mode, String actor, String reason, long sinceMillis) {}
 
     /**
      * The decisions about an endpoint.
      *
      * @param health the health that the masters found
-     * @param why the masters' reasons when the health changed; empty before
+     * @param reason the masters' reasons when the health changed; empty before
      * @param sinceMillis the leader's wall clock when the health changed, or when the endpoint was set; a label for people
      * @param served whether clients may be sent to the endpoint; see {@link EndpointGroup}
-     * @param byHand an operator's order; null if there is none
+     * @param override an operator's order; null if there is none
      */
     public record State(
             Health health,
-            String why,
+            String reason,
             long sinceMillis,
             boolean served,
-            @Nullable ByHand byHand) {}
+            @Nullable ManualOverride override) {}
 
     /** The state of an endpoint before its first check. */
-    static State unchecked(boolean served, long wallMillis, @Nullable ByHand byHand) {
-        return new State(Health.UNCHECKED, "", wallMillis, served, byHand);
+    static State unchecked(boolean served, long timestampMillis, @Nullable ManualOverride override) {
+        return new State(Health.UNCHECKED, "", timestampMillis, served, override);
     }
 
     /** True if an operator keeps clients away from the endpoint. */
-    boolean keptOut() {
-        return state.byHand() != null && state.byHand().order().keepsOut();
+    boolean isExcluded() {
+        return state.override() != null && state.override().mode().excludes();
     }
 
     /** True if clients may be sent to the endpoint on its own merit, not only for lack of a better endpoint. */
-    public boolean fit() {
-        if (state.byHand() != null) {
-            return !state.byHand().order().keepsOut();
+    public boolean isEligible() {
+        if (state.override() != null) {
+            return !state.override().mode().excludes();
         }
         // One that served before anybody looked goes on until somebody has.
         return state.health() == Health.HEALTHY || (state.health() == Health.UNCHECKED && state.served());
@@ -101,24 +101,24 @@ public record CheckedEndpoint(String address, String site, int weight, int order
     }
 
     CheckedEndpoint withServed(boolean served) {
-        return withState(new State(state.health(), state.why(), state.sinceMillis(), served, state.byHand()));
+        return withState(new State(state.health(), state.reason(), state.sinceMillis(), served, state.override()));
     }
 
-    CheckedEndpoint withByHand(@Nullable ByHand byHand) {
-        return withState(new State(state.health(), state.why(), state.sinceMillis(), state.served(), byHand));
+    CheckedEndpoint withOverride(@Nullable ManualOverride override) {
+        return withState(new State(state.health(), state.reason(), state.sinceMillis(), state.served(), override));
     }
 
     /** The reason why this endpoint is invalid, as a sentence with the setting and its value; null if it is valid. */
     @Nullable
     String problem() {
-        if (weight < 1 || weight > MOST_WEIGHT) {
-            return "weight: " + weight + " (must be 1 to " + MOST_WEIGHT + ")";
+        if (weight < 1 || weight > MAX_WEIGHT) {
+            return "weight: " + weight + " (must be 1 to " + MAX_WEIGHT + ")";
         }
-        if (order < 0 || order > MOST_WEIGHT) {
-            return "order: " + order + " (must be 0 to " + MOST_WEIGHT + ")";
+        if (order < 0 || order > MAX_WEIGHT) {
+            return "order: " + order + " (must be 0 to " + MAX_WEIGHT + ")";
         }
-        return capacity < 0 || capacity > MOST_CAPACITY
-                ? "capacity: " + capacity + " (must be 0 to " + MOST_CAPACITY + ", 0 for any)"
+        return capacity < 0 || capacity > MAX_CAPACITY
+                ? "capacity: " + capacity + " (must be 0 to " + MAX_CAPACITY + ", 0 for any)"
                 : null;
     }
 }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param host the Host header and the name that a TLS server is asked for; empty for the endpoint's address
  * @param expectedStatus the status of the HTTP answer, 100 to 599; 0 for any from 200 to 399
  * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP answer; empty for anything
- * @param trusted whether a TLS server's certificate must be of an authority that the master trusts, and for {@code host}
+ * @param verifyCertificate whether a TLS server's certificate must be of an authority that the master trusts, and for {@code host}
  * @param intervalMillis the time from one check of an endpoint to its next, give or take a tenth
  * @param timeoutMillis the longest that a check may take, connecting included; at most the interval
  * @param rise the number of successes in a row that make an endpoint healthy to a master
@@ -24,7 +24,7 @@ public record EndpointCheck(
         String host,
         int expectedStatus,
         String expectedBody,
-        boolean trusted,
+        boolean verifyCertificate,
         int intervalMillis,
         int timeoutMillis,
         int rise,
@@ -33,13 +33,13 @@ public record EndpointCheck(
     /** The number of bytes of an answer that are examined. */
     public static final int BODY_LIMIT_BYTES = 64 * 1024;
 
-    private static final int LEAST_INTERVAL_MILLIS = 200;
-    private static final int MOST_INTERVAL_MILLIS = 3_600_000;
-    private static final int LEAST_TIMEOUT_MILLIS = 50;
-    private static final int MOST_COUNT = 100;
-    private static final int LONGEST_TEXT = 1_000;
-    private static final String PATH = "/[!-~]*";
-    private static final String HOST = "[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?";
+    private static final int MIN_INTERVAL_MILLIS = 200;
+    private static final int MAX_INTERVAL_MILLIS = 3_600_000;
+    private static final int MIN_TIMEOUT_MILLIS = 50;
+    private static final int MAX_COUNT = 100;
+    private static final int MAX_TEXT_LENGTH = 1_000;
+    private static final String PATH_PATTERN = "/[!-~]*";
+    private static final String HOST_PATTERN = "[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?";
 
     /** The operation that has to succeed. */
     public enum Kind {
@@ -53,12 +53,12 @@ public record EndpointCheck(
         TLS;
 
         /** True if the check requests a path. */
-        public boolean asks() {
+        public boolean isHttp() {
             return this == HTTP || this == HTTPS;
         }
 
         /** True if the check begins with a TLS handshake. */
-        public boolean encrypts() {
+        public boolean usesTls() {
             return this == HTTPS || this == TLS;
         }
     }
@@ -68,59 +68,62 @@ public record EndpointCheck(
         if (port < 1 || port > 65_535) {
             return "port: " + port + " (must be 1 to 65535)";
         }
-        if (kind.asks() ? !path.matches(PATH) || path.length() > LONGEST_TEXT : !path.isEmpty()) {
+        if (kind.isHttp() ? !path.matches(PATH_PATTERN) || path.length() > MAX_TEXT_LENGTH : !path.isEmpty()) {
             return "path: '" + path + "' ("
-                    + (kind.asks()
-                            ? "must begin with / and hold no space, at most " + LONGEST_TEXT + " characters"
+                    + (kind.isHttp()
+                            ? "must begin with / and hold no space, at most " + MAX_TEXT_LENGTH + " characters"
                             : "only a check of HTTP or HTTPS asks for one")
                     + ")";
         }
-        if (kind.asks() ? expectedStatus != 0 && (expectedStatus < 100 || expectedStatus > 599) : expectedStatus != 0) {
+        if (kind.isHttp()
+                ? expectedStatus != 0 && (expectedStatus < 100 || expectedStatus > 599)
+                : expectedStatus != 0) {
             return "expected-status: " + expectedStatus + " ("
-                    + (kind.asks() ? "must be 100 to 599" : "only a check of HTTP or HTTPS gets one")
+                    + (kind.isHttp() ? "must be 100 to 599" : "only a check of HTTP or HTTPS gets one")
                     + ")";
         }
-        if (kind.asks() ? expectedBody.length() > LONGEST_TEXT : !expectedBody.isEmpty()) {
+        if (kind.isHttp() ? expectedBody.length() > MAX_TEXT_LENGTH : !expectedBody.isEmpty()) {
             return "expected-body: " + expectedBody.length() + " characters ("
-                    + (kind.asks() ? "must be at most " + LONGEST_TEXT : "only a check of HTTP or HTTPS gets one")
+                    + (kind.isHttp() ? "must be at most " + MAX_TEXT_LENGTH : "only a check of HTTP or HTTPS gets one")
                     + ")";
         }
-        if (!host.isEmpty() && (kind == Kind.TCP || !host.matches(HOST))) {
+        if (!host.isEmpty() && (kind == Kind.TCP || !host.matches(HOST_PATTERN))) {
             return "host: '" + host + "' ("
                     + (kind == Kind.TCP ? "a connection alone names nobody" : "must be a host name, without a port")
                     + ")";
         }
-        if (trusted && (!kind.encrypts() || host.isEmpty())) {
+        if (verifyCertificate && (!kind.usesTls() || host.isEmpty())) {
             return "certificate: trusted ("
-                    + (kind.encrypts()
+                    + (kind.usesTls()
                             ? "needs host: whose certificate should it be?"
                             : "only a check of HTTPS or TLS sees one")
                     + ")";
         }
-        if (intervalMillis < LEAST_INTERVAL_MILLIS || intervalMillis > MOST_INTERVAL_MILLIS) {
-            return "interval-millis: " + intervalMillis + " (must be " + LEAST_INTERVAL_MILLIS + " to "
-                    + MOST_INTERVAL_MILLIS + ")";
+        if (intervalMillis < MIN_INTERVAL_MILLIS || intervalMillis > MAX_INTERVAL_MILLIS) {
+            return "interval-millis: " + intervalMillis + " (must be " + MIN_INTERVAL_MILLIS + " to "
+                    + MAX_INTERVAL_MILLIS + ")";
         }
-        if (timeoutMillis < LEAST_TIMEOUT_MILLIS || timeoutMillis > intervalMillis) {
-            return "timeout-millis: " + timeoutMillis + " (must be " + LEAST_TIMEOUT_MILLIS + " to interval-millis, "
+        if (timeoutMillis < MIN_TIMEOUT_MILLIS || timeoutMillis > intervalMillis) {
+            return "timeout-millis: " + timeoutMillis + " (must be " + MIN_TIMEOUT_MILLIS + " to interval-millis, "
                     + intervalMillis + ": an endpoint is asked once at a time)";
         }
-        if (rise < 1 || rise > MOST_COUNT) {
-            return "rise: " + rise + " (must be 1 to " + MOST_COUNT + ")";
+        if (rise < 1 || rise > MAX_COUNT) {
+            return "rise: " + rise + " (must be 1 to " + MAX_COUNT + ")";
         }
-        return fall < 1 || fall > MOST_COUNT ? "fall: " + fall + " (must be 1 to " + MOST_COUNT + ")" : null;
+        return fall < 1 || fall > MAX_COUNT ? "fall: " + fall + " (must be 1 to " + MAX_COUNT + ")" : null;
     }
 
     /** The check as text for operators. */
-    public String words() {
+    public String describe() {
         return switch (kind) {
             case TCP -> "TCP port " + port;
-            case TLS -> "TLS port " + port + (host.isEmpty() ? "" : " as " + host) + (trusted ? ", trusted" : "");
+            case TLS ->
+                "TLS port " + port + (host.isEmpty() ? "" : " as " + host) + (verifyCertificate ? ", trusted" : "");
             case HTTP, HTTPS ->
                 kind + " port " + port + " " + path + (host.isEmpty() ? "" : " of " + host) + ", status "
                         + (expectedStatus == 0 ? "200 to 399" : Integer.toString(expectedStatus))
                         + (expectedBody.isEmpty() ? "" : ", body with '" + expectedBody + "'")
-                        + (trusted ? ", trusted" : "");
+                        + (verifyCertificate ? ", trusted" : "");
         };
     }
 }

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param loads the peak load of each region's clients, in the unit of the endpoints' capacities. The empty name stands for clients
  *     of no region. A missing region's load is unknown, and not limited
  * @param setIndex the log index of the entry by which an operator last set the group
- * @param namesIndex the log index of the newest entry that may have changed what the group's name holds
+ * @param dnsIndex the log index of the newest entry that may have changed what the group's name holds
  * @param endpoints the endpoints, by name
  */
 public record EndpointGroup(
@@ -39,17 +39,17 @@ public record EndpointGroup(
         EndpointCheck check,
         SortedMap<String, Long> loads,
         long setIndex,
-        long namesIndex,
+        long dnsIndex,
         SortedMap<String, CheckedEndpoint> endpoints) {
 
     /** The maximum number of endpoints in a group. */
-    public static final int MOST_ENDPOINTS = 64;
+    public static final int MAX_ENDPOINTS = 64;
 
     /** The maximum number of endpoints in all groups together, since each master reports on every endpoint to the leader. */
-    public static final int MOST_IN_ALL = 2_000;
+    public static final int MAX_TOTAL_ENDPOINTS = 2_000;
 
     /** The finding of a quorum of masters on an endpoint, with the reason. */
-    public record Judgement(boolean healthy, String why) {}
+    public record HealthVerdict(boolean healthy, String reason) {}
 
     /** Which endpoints the name holds. */
     public enum Mode {
@@ -70,68 +70,67 @@ public record EndpointGroup(
         if (ttlSeconds < 0 || ttlSeconds > 86_400) {
             return "ttl-seconds: " + ttlSeconds + " (must be 0 to 86400)";
         }
-        if (endpoints.isEmpty() || endpoints.size() > MOST_ENDPOINTS) {
-            return "endpoints: " + endpoints.size() + " (must be 1 to " + MOST_ENDPOINTS + ")";
+        if (endpoints.isEmpty() || endpoints.size() > MAX_ENDPOINTS) {
+            return "endpoints: " + endpoints.size() + " (must be 1 to " + MAX_ENDPOINTS + ")";
         }
         if (minHealthy < 0 || minHealthy > endpoints.size()) {
             return "min-healthy: " + minHealthy + " (must be 0 to " + endpoints.size() + ", as many as there are)";
         }
-        String inCheck = check.problem();
-        if (inCheck != null) {
-            return "check: " + inCheck;
+        String checkProblem = check.problem();
+        if (checkProblem != null) {
+            return "check: " + checkProblem;
         }
         TreeMap<String, String> byAddress = new TreeMap<>();
-        boolean capacities = false;
-        for (Map.Entry<String, CheckedEndpoint> each : endpoints.entrySet()) {
-            String problem = each.getValue().problem();
+        boolean hasCapacities = false;
+        for (Map.Entry<String, CheckedEndpoint> entry : endpoints.entrySet()) {
+            String problem = entry.getValue().problem();
             if (problem != null) {
-                return "endpoint " + each.getKey() + ": " + problem;
+                return "endpoint " + entry.getKey() + ": " + problem;
             }
-            String twin = byAddress.put(each.getValue().address(), each.getKey());
-            if (twin != null) {
-                return "endpoint " + each.getKey() + ": address: "
-                        + each.getValue().address() + " (is that of " + twin + " already)";
+            String duplicate = byAddress.put(entry.getValue().address(), entry.getKey());
+            if (duplicate != null) {
+                return "endpoint " + entry.getKey() + ": address: "
+                        + entry.getValue().address() + " (is that of " + duplicate + " already)";
             }
-            capacities |= each.getValue().capacity() > 0;
+            hasCapacities |= entry.getValue().capacity() > 0;
         }
         for (Map.Entry<String, Long> load : loads.entrySet()) {
-            if (load.getValue() < 1 || load.getValue() > CheckedEndpoint.MOST_CAPACITY) {
+            if (load.getValue() < 1 || load.getValue() > CheckedEndpoint.MAX_CAPACITY) {
                 return "load of " + (load.getKey().isEmpty() ? "everybody" : "region " + load.getKey()) + ": "
-                        + load.getValue() + " (must be 1 to " + CheckedEndpoint.MOST_CAPACITY + ")";
+                        + load.getValue() + " (must be 1 to " + CheckedEndpoint.MAX_CAPACITY + ")";
             }
         }
-        if (!loads.isEmpty() && !capacities) {
+        if (!loads.isEmpty() && !hasCapacities) {
             return "loads: " + loads + " (need the capacity of an endpoint at least to be held against)";
         }
-        return keptOutProblem();
+        return allExcludedProblem();
     }
 
     /** The reason why an operator may not give this order; null if nothing speaks against it. */
-    public @Nullable String orderProblem(String endpoint, CheckedEndpoint.@Nullable ByHand order) {
-        CheckedEndpoint present = endpoints.get(endpoint);
-        if (present == null) {
+    public @Nullable String overrideProblem(String endpoint, CheckedEndpoint.@Nullable ManualOverride override) {
+        CheckedEndpoint current = endpoints.get(endpoint);
+        if (current == null) {
             return "no endpoint '" + endpoint + "' in '" + name + "' (known: " + String.join(", ", endpoints.keySet())
                     + ")";
         }
-        if (order == null || !order.order().keepsOut() || present.keptOut()) {
+        if (override == null || !override.mode().excludes() || current.isExcluded()) {
             return null;
         }
-        boolean other = endpoints.entrySet().stream()
-                .anyMatch(each ->
-                        !each.getKey().equals(endpoint) && each.getValue().fit());
-        String instead = endpoints.keySet().stream()
-                .filter(each -> !each.equals(endpoint))
+        boolean hasOtherEligible = endpoints.entrySet().stream()
+                .anyMatch(e -> !e.getKey().equals(endpoint) && e.getValue().isEligible());
+        String alternative = endpoints.keySet().stream()
+                .filter(e -> !e.equals(endpoint))
                 .findFirst()
                 .orElse(endpoint);
-        return other
+        return hasOtherEligible
                 ? null
                 : "no other endpoint of '" + name
                         + "' is healthy, and a name must lead somewhere (mend another, or hold"
-                        + " one in: hactl endpoint hold " + name + " " + instead + " --in --reason ...)";
+                        + " one in: hactl endpoint hold " + name + " " + alternative + " --in --reason ...)";
     }
 
-    private @Nullable String keptOutProblem() {
-        return endpoints.values().stream().allMatch(CheckedEndpoint::keptOut)
+    private @Nullable String allExcludedProblem() {
+        return endpoints.values().stream().allMatch(CheckedEndpoint::isExcluded)
                 ? "endpoints: " + String.join(", ", endpoints.keySet())
                         + " (one at least must not be drained or held out: a name must lead somewhere)"
                 : null;
@@ -143,23 +142,26 @@ public record EndpointGroup(
      *
      * @param before the previous group of this name; null if there is none
      */
-    public EndpointGroup after(@Nullable EndpointGroup before, long index, long wallMillis) {
+    public EndpointGroup mergedWith(@Nullable EndpointGroup before, long index, long timestampMillis) {
         TreeMap<String, CheckedEndpoint> merged = new TreeMap<>();
-        endpoints.forEach((endpoint, wanted) -> {
-            CheckedEndpoint was = before == null ? null : before.endpoints.get(endpoint);
-            boolean moved = was != null && !was.address().equals(wanted.address());
+        endpoints.forEach((endpoint, desired) -> {
+            CheckedEndpoint previous = before == null ? null : before.endpoints.get(endpoint);
+            boolean addressChanged = previous != null && !previous.address().equals(desired.address());
             CheckedEndpoint.State state;
-            if (was == null || moved) {
-                CheckedEndpoint.ByHand byHand = was == null ? null : was.state().byHand();
-                state = CheckedEndpoint.unchecked(before == null, wallMillis, byHand);
+            if (previous == null || addressChanged) {
+                CheckedEndpoint.ManualOverride override =
+                        previous == null ? null : previous.state().override();
+                state = CheckedEndpoint.unchecked(before == null, timestampMillis, override);
             } else if (before != null && !before.check.equals(check)) {
                 // What another check found tells nothing of this one; whoever serves goes on until it has looked.
                 state = CheckedEndpoint.unchecked(
-                        was.state().served(), wallMillis, was.state().byHand());
+                        previous.state().served(),
+                        timestampMillis,
+                        previous.state().override());
             } else {
-                state = was.state();
+                state = previous.state();
             }
-            merged.put(endpoint, wanted.withState(state));
+            merged.put(endpoint, desired.withState(state));
         });
         return new EndpointGroup(
                 name,
@@ -169,58 +171,62 @@ public record EndpointGroup(
                 check,
                 loads,
                 index,
-                before == null ? 0 : before.namesIndex,
-                settled(merged));
+                before == null ? 0 : before.dnsIndex,
+                selectServed(merged));
     }
 
     /** The group after these judgements of the masters. Judgements on endpoints that the group no longer has are ignored. */
-    EndpointGroup judged(SortedMap<String, Judgement> judgements, long wallMillis) {
-        TreeMap<String, CheckedEndpoint> judged = new TreeMap<>(endpoints);
-        judgements.forEach((endpoint, found) -> judged.computeIfPresent(
+    EndpointGroup withVerdicts(SortedMap<String, HealthVerdict> verdicts, long timestampMillis) {
+        TreeMap<String, CheckedEndpoint> updated = new TreeMap<>(endpoints);
+        verdicts.forEach((endpoint, verdict) -> updated.computeIfPresent(
                 endpoint,
-                (key, was) -> was.withState(new CheckedEndpoint.State(
-                        found.healthy() ? CheckedEndpoint.Health.HEALTHY : CheckedEndpoint.Health.UNHEALTHY,
-                        found.why(),
-                        wallMillis,
-                        was.state().served(),
-                        was.state().byHand()))));
-        return withEndpoints(settled(judged));
+                (key, previous) -> previous.withState(new CheckedEndpoint.State(
+                        verdict.healthy() ? CheckedEndpoint.Health.HEALTHY : CheckedEndpoint.Health.UNHEALTHY,
+                        verdict.reason(),
+                        timestampMillis,
+                        previous.state().served(),
+                        previous.state().override()))));
+        return withEndpoints(selectServed(updated));
     }
 
     /** The group after an operator's order for an endpoint; a null order ends the present order. */
-    public EndpointGroup ordered(String endpoint, CheckedEndpoint.@Nullable ByHand order) {
-        TreeMap<String, CheckedEndpoint> ordered = new TreeMap<>(endpoints);
-        ordered.computeIfPresent(endpoint, (key, was) -> was.withByHand(order));
-        return withEndpoints(settled(ordered));
+    public EndpointGroup withOverride(String endpoint, CheckedEndpoint.@Nullable ManualOverride override) {
+        TreeMap<String, CheckedEndpoint> updated = new TreeMap<>(endpoints);
+        updated.computeIfPresent(endpoint, (key, previous) -> previous.withOverride(override));
+        return withEndpoints(selectServed(updated));
     }
 
     private EndpointGroup withEndpoints(SortedMap<String, CheckedEndpoint> changed) {
-        return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, namesIndex, changed);
+        return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, dnsIndex, changed);
     }
 
     /** The group, marked with the index of an entry that may have changed what its name holds. */
-    EndpointGroup named(long index) {
+    EndpointGroup withDnsIndex(long index) {
         return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, index, endpoints);
     }
 
-    private SortedMap<String, CheckedEndpoint> settled(SortedMap<String, CheckedEndpoint> found) {
-        long fit = found.values().stream().filter(CheckedEndpoint::fit).count();
-        boolean enough = fit >= Math.max(1, minHealthy);
-        TreeMap<String, CheckedEndpoint> settled = new TreeMap<>();
-        found.forEach((endpoint, each) -> settled.put(
-                endpoint, each.withServed(each.fit() || (!enough && each.state().served() && !each.keptOut()))));
-        if (settled.values().stream().noneMatch(each -> each.state().served())) {
+    private SortedMap<String, CheckedEndpoint> selectServed(SortedMap<String, CheckedEndpoint> checkedEndpoints) {
+        long eligibleCount = checkedEndpoints.values().stream()
+                .filter(CheckedEndpoint::isEligible)
+                .count();
+        boolean enough = eligibleCount >= Math.max(1, minHealthy);
+        TreeMap<String, CheckedEndpoint> result = new TreeMap<>();
+        checkedEndpoints.forEach((endpoint, checked) -> result.put(
+                endpoint,
+                checked.withServed(
+                        checked.isEligible() || (!enough && checked.state().served() && !checked.isExcluded()))));
+        if (result.values().stream().noneMatch(checked -> checked.state().served())) {
             // Whoever served is gone, by a person's hand: better one that may not answer than none.
-            settled.replaceAll((endpoint, each) -> each.withServed(!each.keptOut()));
+            result.replaceAll((endpoint, checked) -> checked.withServed(!checked.isExcluded()));
         }
-        return settled;
+        return result;
     }
 
     /** The endpoints that clients may be sent to. */
     public SortedSet<String> served() {
         TreeSet<String> names = new TreeSet<>();
-        endpoints.forEach((endpoint, each) -> {
-            if (each.state().served()) {
+        endpoints.forEach((endpoint, checked) -> {
+            if (checked.state().served()) {
                 names.add(endpoint);
             }
         });
@@ -228,11 +234,11 @@ public record EndpointGroup(
     }
 
     /** The endpoints that are served only because too few are fit. */
-    public SortedSet<String> keptForWantOfBetter() {
+    public SortedSet<String> servedAsLastResort() {
         TreeSet<String> names = new TreeSet<>(served());
         names.removeIf(endpoint -> {
-            CheckedEndpoint each = endpoints.get(endpoint);
-            return each != null && each.fit();
+            CheckedEndpoint checked = endpoints.get(endpoint);
+            return checked != null && checked.isEligible();
         });
         return Collections.unmodifiableSortedSet(names);
     }
@@ -245,68 +251,70 @@ public record EndpointGroup(
      */
     public SortedMap<String, List<String>> addresses(SortedMap<String, List<String>> sitesByRegion) {
         TreeMap<String, List<String>> addresses = new TreeMap<>();
-        EndpointShares.of(this, sitesByRegion).perMille().forEach((region, shares) -> {
-            TreeSet<String> held = new TreeSet<>();
+        EndpointWeights.of(this, sitesByRegion).perMille().forEach((region, shares) -> {
+            TreeSet<String> regionAddresses = new TreeSet<>();
             for (String endpoint : shares.keySet()) {
-                CheckedEndpoint each = endpoints.get(endpoint);
-                if (each != null) {
-                    held.add(each.address());
+                CheckedEndpoint checked = endpoints.get(endpoint);
+                if (checked != null) {
+                    regionAddresses.add(checked.address());
                 }
             }
-            addresses.put(region, List.copyOf(held));
+            addresses.put(region, List.copyOf(regionAddresses));
         });
         return addresses;
     }
 
     /** True if this group's name holds the same as the other group's name. */
-    boolean namedAs(EndpointGroup other) {
-        if (ttlSeconds != other.ttlSeconds
-                || mode != other.mode
-                || !loads.equals(other.loads)
-                || !endpoints.keySet().equals(other.endpoints.keySet())) {
+    boolean hasSameDnsAs(EndpointGroup hasOtherEligible) {
+        if (ttlSeconds != hasOtherEligible.ttlSeconds
+                || mode != hasOtherEligible.mode
+                || !loads.equals(hasOtherEligible.loads)
+                || !endpoints.keySet().equals(hasOtherEligible.endpoints.keySet())) {
             return false;
         }
-        return endpoints.entrySet().stream().allMatch(each -> {
-            CheckedEndpoint there = other.endpoints.get(each.getKey());
-            return there != null
-                    && there.withState(each.getValue().state()).equals(each.getValue())
-                    && there.state().served() == each.getValue().state().served();
+        return endpoints.entrySet().stream().allMatch(entry -> {
+            CheckedEndpoint otherEndpoint = hasOtherEligible.endpoints.get(entry.getKey());
+            return otherEndpoint != null
+                    && otherEndpoint.withState(entry.getValue().state()).equals(entry.getValue())
+                    && otherEndpoint.state().served()
+                            == entry.getValue().state().served();
         });
     }
 
     /** The changes since the given state, as text for operators; empty if no visible change happened. */
-    String changedFrom(EndpointGroup before) {
+    String describeChanges(EndpointGroup before) {
         List<String> changes = new ArrayList<>();
-        endpoints.forEach((endpoint, each) -> {
-            CheckedEndpoint was = before.endpoints.get(endpoint);
-            if (was == null || was.state().equals(each.state())) {
+        endpoints.forEach((endpoint, checked) -> {
+            CheckedEndpoint previous = before.endpoints.get(endpoint);
+            if (previous == null || previous.state().equals(checked.state())) {
                 return;
             }
-            List<String> words = new ArrayList<>();
-            if (was.state().health() != each.state().health()) {
-                words.add("is "
-                        + (each.state().health() == CheckedEndpoint.Health.HEALTHY ? "healthy" : "unhealthy")
-                        + " (" + each.state().why() + ")");
+            List<String> parts = new ArrayList<>();
+            if (previous.state().health() != checked.state().health()) {
+                parts.add("is "
+                        + (checked.state().health() == CheckedEndpoint.Health.HEALTHY ? "healthy" : "unhealthy")
+                        + " (" + checked.state().reason() + ")");
             }
-            if (was.state().served() != each.state().served()) {
-                words.add(each.state().served() ? "clients are sent to it" : "no clients are sent to it any more");
-            } else if (each.state().served() && !each.fit()) {
-                words.add("clients are sent to it all the same, since fewer than " + Math.max(1, minHealthy)
+            if (previous.state().served() != checked.state().served()) {
+                parts.add(checked.state().served() ? "clients are sent to it" : "no clients are sent to it any more");
+            } else if (checked.state().served() && !checked.isEligible()) {
+                parts.add("clients are sent to it all the same, since fewer than " + Math.max(1, minHealthy)
                         + " would be left");
-            } else if (each.state().byHand() != null) {
-                words.add("it stays " + each.state().byHand().order().words());
+            } else if (checked.state().override() != null) {
+                parts.add("it stays " + checked.state().override().mode().describe());
             }
-            changes.add(endpoint + " " + String.join(", ", words));
+            changes.add(endpoint + " " + String.join(", ", parts));
         });
         return String.join("; ", changes);
     }
 
     /** The group as text for operators. */
-    public String words() {
-        List<String> each = new ArrayList<>();
-        endpoints.forEach((endpoint, at) ->
-                each.add(endpoint + " " + at.address() + (at.site().isEmpty() ? "" : " in " + at.site())));
-        return String.join(", ", each) + "; " + (mode == Mode.ALL ? "all" : "the first") + " of the healthy, "
-                + Math.max(1, minHealthy) + " at least; " + check.words() + " every " + check.intervalMillis() + " ms";
+    public String describe() {
+        List<String> descriptions = new ArrayList<>();
+        endpoints.forEach((endpoint, checked) -> descriptions.add(
+                endpoint + " " + checked.address() + (checked.site().isEmpty() ? "" : " in " + checked.site())));
+        return String.join(", ", descriptions) + "; " + (mode == Mode.ALL ? "all" : "the first") + " of the healthy, "
+                + Math.max(1, minHealthy) + " at least; " + check.describe() + " every " + check.intervalMillis()
+                + " ms";
     }
 }

@@ -6,42 +6,48 @@ import org.jspecify.annotations.Nullable;
 
 /** Helpers that entries share when they are applied. */
 public final class Entries {
-    static String givenUp(Group group, String cause) {
+    static String abortMessage(Group group, String cause) {
         return "given up, " + group.primary() + " stays primary: " + cause;
     }
 
-    static ClusterState pauseChanged(
-            ClusterState state, Entry entry, long index, @Nullable Pause pause, String kind, String by, String reason) {
+    static ClusterState applyPause(
+            ClusterState state,
+            LogEntry entry,
+            long index,
+            @Nullable Pause pause,
+            String kind,
+            String actor,
+            String reason) {
         if (entry.group().isEmpty()) {
-            return state.withFleetPause(pause, event(index, entry, 0, kind, by, reason, new TreeMap<>()));
+            return state.withFleetPause(pause, event(index, entry, 0, kind, actor, reason, new TreeMap<>()));
         }
-        Group present = state.group(entry.group());
-        if (present == null) {
+        Group current = state.group(entry.group());
+        if (current == null) {
             return state;
         }
         return state.with(
-                present.withPause(pause), event(index, entry, present.epoch(), kind, by, reason, new TreeMap<>()));
+                current.withPause(pause), event(index, entry, current.epoch(), kind, actor, reason, new TreeMap<>()));
     }
 
     /** The group, where it is at this epoch and no switch is under way; otherwise null. */
-    static @Nullable Group steady(ClusterState state, String group, long epoch) {
-        Group present = state.group(group);
-        return present != null
-                        && present.epoch() == epoch
-                        && (present.phase() instanceof Phase.Steady || present.phase() instanceof Phase.Drilling)
-                ? present
+    static @Nullable Group steadyGroup(ClusterState state, String group, long epoch) {
+        Group current = state.group(group);
+        return current != null
+                        && current.epoch() == epoch
+                        && (current.phase() instanceof Phase.Steady || current.phase() instanceof Phase.Drilling)
+                ? current
                 : null;
     }
 
     static AuditEvent event(
             long index,
-            Entry entry,
+            LogEntry entry,
             long epoch,
             String kind,
-            String by,
+            String actor,
             String text,
             SortedMap<String, String> details) {
-        return new AuditEvent(index, entry.wallMillis(), entry.group(), epoch, kind, by, text, details);
+        return new AuditEvent(index, entry.timestampMillis(), entry.group(), epoch, kind, actor, text, details);
     }
 
     static SortedMap<String, String> details(String... namesAndValues) {

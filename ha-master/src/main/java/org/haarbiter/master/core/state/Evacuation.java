@@ -10,17 +10,22 @@ import org.jspecify.annotations.Nullable;
  * log, a new leader goes on where the previous leader stopped. Immutable.
  *
  * @param stage the present stage
- * @param parallel how many groups are on the move at the same time
- * @param by the operator who ordered the evacuation
+ * @param parallelism how many groups are on the move at the same time
+ * @param actor the operator who ordered the evacuation
  * @param reason the operator's reason
- * @param wallMillis the time of the order, by the leader's clock
- * @param left the groups that left the site since then, by whatever switch, each with the member that was its primary there
+ * @param timestampMillis the time of the order, by the leader's clock
+ * @param movedGroups the groups that left the site since then, by whatever switch, each with the member that was its primary there
  */
 public record Evacuation(
-        Stage stage, int parallel, String by, String reason, long wallMillis, SortedMap<String, String> left) {
+        Stage stage,
+        int parallelism,
+        String actor,
+        String reason,
+        long timestampMillis,
+        SortedMap<String, String> movedGroups) {
 
     /** How many groups may be on the move at the most. */
-    public static final int MOST_PARALLEL = 100;
+    public static final int MAX_PARALLEL = 100;
 
     /** The stage of an evacuation. */
     public enum Stage {
@@ -34,13 +39,13 @@ public record Evacuation(
         RETURN_STOPPED;
 
         /** True if no member in the site is to become a primary while there is another candidate. */
-        public boolean avoids() {
+        public boolean avoidsSite() {
             return this == LEAVING || this == STOPPED;
         }
     }
 
     /** The orders that an operator can give for an evacuation. */
-    public enum Act {
+    public enum Action {
         /** The primaries leave. */
         EVACUATE,
         /** No further group is moved, whichever way. */
@@ -53,73 +58,75 @@ public record Evacuation(
 
     /** Copies the groups. */
     public Evacuation {
-        left = Collections.unmodifiableSortedMap(new TreeMap<>(left));
+        movedGroups = Collections.unmodifiableSortedMap(new TreeMap<>(movedGroups));
     }
 
     private Evacuation with(Stage newStage) {
-        return new Evacuation(newStage, parallel, by, reason, wallMillis, left);
+        return new Evacuation(newStage, parallelism, actor, reason, timestampMillis, movedGroups);
     }
 
-    private Evacuation with(SortedMap<String, String> nowLeft) {
-        return new Evacuation(stage, parallel, by, reason, wallMillis, nowLeft);
+    private Evacuation with(SortedMap<String, String> newMovedGroups) {
+        return new Evacuation(stage, parallelism, actor, reason, timestampMillis, newMovedGroups);
     }
 
     /** The evacuation of a site after a person's act; null where it is over, or there was none. */
     static @Nullable Evacuation after(ClusterState state, FleetEntries.SiteEvacuated entry) {
         Evacuation before = state.site(entry.site()).evacuation();
-        return switch (entry.act()) {
+        return switch (entry.action()) {
             case EVACUATE ->
                 new Evacuation(
                         Stage.LEAVING,
-                        entry.parallel(),
-                        entry.by(),
+                        entry.parallelism(),
+                        entry.actor(),
                         entry.reason(),
-                        entry.wallMillis(),
-                        before == null ? new TreeMap<>() : before.left());
+                        entry.timestampMillis(),
+                        before == null ? new TreeMap<>() : before.movedGroups());
             case STOP ->
-                before == null ? null : before.with(before.stage().avoids() ? Stage.STOPPED : Stage.RETURN_STOPPED);
+                before == null ? null : before.with(before.stage().avoidsSite() ? Stage.STOPPED : Stage.RETURN_STOPPED);
             case RETURN -> {
-                TreeMap<String, String> left = new TreeMap<>(before == null ? new TreeMap<>() : before.left());
+                TreeMap<String, String> movedGroups =
+                        new TreeMap<>(before == null ? new TreeMap<>() : before.movedGroups());
                 for (Group group : state.groups().values()) {
                     // One that is about to leave comes back once it has.
                     if (before != null
                             && !(group.phase() instanceof Phase.Steady)
                             && group.primaryMember().site().equals(entry.site())) {
-                        left.putIfAbsent(group.name(), group.primary());
+                        movedGroups.putIfAbsent(group.name(), group.primary());
                     }
                 }
-                yield left.isEmpty()
+                yield movedGroups.isEmpty()
                         ? null
                         : new Evacuation(
                                 Stage.RETURNING,
-                                entry.parallel(),
-                                entry.by(),
+                                entry.parallelism(),
+                                entry.actor(),
                                 entry.reason(),
-                                entry.wallMillis(),
-                                left);
+                                entry.timestampMillis(),
+                                movedGroups);
             }
             case END -> null;
         };
     }
 
     /** The sites without a forgotten group: no evacuation waits for that group's return. */
-    static SortedMap<String, Site> without(SortedMap<String, Site> sites, String group) {
-        TreeMap<String, Site> changed = new TreeMap<>(sites);
+    static SortedMap<String, SiteState> withoutGroup(SortedMap<String, SiteState> sites, String group) {
+        TreeMap<String, SiteState> changed = new TreeMap<>(sites);
         sites.forEach((name, site) -> {
             Evacuation evacuation = site.evacuation();
-            if (evacuation != null && evacuation.left().containsKey(group)) {
-                TreeMap<String, String> left = new TreeMap<>(evacuation.left());
-                left.remove(group);
-                put(changed, name, site, evacuation.with(left));
+            if (evacuation != null && evacuation.movedGroups().containsKey(group)) {
+                TreeMap<String, String> movedGroups = new TreeMap<>(evacuation.movedGroups());
+                movedGroups.remove(group);
+                put(changed, name, site, evacuation.with(movedGroups));
             }
         });
         return changed;
     }
 
-    private static void put(SortedMap<String, Site> sites, String name, Site site, Evacuation evacuation) {
-        boolean over = evacuation.left().isEmpty() && !evacuation.stage().avoids();
-        Site next = new Site(site.pause(), over ? null : evacuation);
-        if (next.equals(Site.PLAIN)) {
+    private static void put(SortedMap<String, SiteState> sites, String name, SiteState site, Evacuation evacuation) {
+        boolean finished =
+                evacuation.movedGroups().isEmpty() && !evacuation.stage().avoidsSite();
+        SiteState next = new SiteState(site.pause(), finished ? null : evacuation);
+        if (next.equals(SiteState.DEFAULT)) {
             sites.remove(name);
         } else {
             sites.put(name, next);
@@ -127,29 +134,30 @@ public record Evacuation(
     }
 
     /** The sites after this change of a group. They record which groups have left an evacuated site, and which are back. */
-    static SortedMap<String, Site> followed(SortedMap<String, Site> sites, @Nullable Group before, Group after) {
+    static SortedMap<String, SiteState> trackMove(
+            SortedMap<String, SiteState> sites, @Nullable Group before, Group after) {
         if (before == null || sites.isEmpty()) {
             return sites;
         }
-        TreeMap<String, Site> changed = new TreeMap<>(sites);
+        TreeMap<String, SiteState> changed = new TreeMap<>(sites);
         sites.forEach((name, site) -> {
             Evacuation evacuation = site.evacuation();
             if (evacuation == null) {
                 return;
             }
-            boolean was = before.primaryMember().site().equals(name);
-            boolean is = after.primaryMember().site().equals(name);
-            TreeMap<String, String> left = new TreeMap<>(evacuation.left());
-            if (evacuation.stage().avoids()) {
-                if (was && !is) {
-                    left.putIfAbsent(after.name(), before.primary());
-                } else if (is && !was) {
-                    left.remove(after.name());
+            boolean wasInSite = before.primaryMember().site().equals(name);
+            boolean isInSite = after.primaryMember().site().equals(name);
+            TreeMap<String, String> movedGroups = new TreeMap<>(evacuation.movedGroups());
+            if (evacuation.stage().avoidsSite()) {
+                if (wasInSite && !isInSite) {
+                    movedGroups.putIfAbsent(after.name(), before.primary());
+                } else if (isInSite && !wasInSite) {
+                    movedGroups.remove(after.name());
                 }
-            } else if (is && after.phase() instanceof Phase.Steady) {
-                left.remove(after.name());
+            } else if (isInSite && after.phase() instanceof Phase.Steady) {
+                movedGroups.remove(after.name());
             }
-            put(changed, name, site, evacuation.with(left));
+            put(changed, name, site, evacuation.with(movedGroups));
         });
         return changed;
     }

@@ -14,56 +14,63 @@ public final class Invariants {
      *
      * @return a sentence that says what is broken; null where all is well
      */
-    public static @Nullable String broken(ClusterState before, ClusterState after, Entry entry) {
+    public static @Nullable String findViolation(ClusterState before, ClusterState after, LogEntry entry) {
         if (entry.group().isEmpty()) {
             return null;
         }
-        Group was = before.group(entry.group());
-        Group is = after.group(entry.group());
-        if (is == null) {
-            return was == null || remembers(after, was) ? null : "group " + entry.group() + " has vanished";
+        Group previous = before.group(entry.group());
+        Group current = after.group(entry.group());
+        if (current == null) {
+            return previous == null || hasTombstone(after, previous)
+                    ? null
+                    : "group " + entry.group() + " has vanished";
         }
-        String name = "group " + is.name();
-        FormerGroup former = before.formerGroups().get(is.name());
-        if (former != null && is.epoch() <= former.epoch()) {
-            return name + ": its epoch is " + is.epoch() + ", and a group of its name was forgotten at "
-                    + former.epoch();
+        String subject = "group " + current.name();
+        GroupTombstone tombstone = before.tombstones().get(current.name());
+        if (tombstone != null && current.epoch() <= tombstone.epoch()) {
+            return subject + ": its epoch is " + current.epoch() + ", and a group of its name was forgotten at "
+                    + tombstone.epoch();
         }
-        if (after.expectedGroup(is.name()) != null) {
-            return name + " is adopted and expected at once";
+        if (after.registeredGroup(current.name()) != null) {
+            return subject + " is adopted and expected at once";
         }
-        if (!is.members().containsKey(is.primary())) {
-            return name + ": primary " + is.primary() + " is no member";
+        if (!current.members().containsKey(current.primary())) {
+            return subject + ": primary " + current.primary() + " is no member";
         }
-        if (is.names().publishedEpoch() > is.epoch()) {
-            return name + ": names of epoch " + is.names().publishedEpoch() + " are published at epoch " + is.epoch();
+        if (current.dns().publishedEpoch() > current.epoch()) {
+            return subject + ": names of epoch " + current.dns().publishedEpoch() + " are published at epoch "
+                    + current.epoch();
         }
-        if (was == null || was.equals(is)) {
+        if (previous == null || previous.equals(current)) {
             return null;
         }
-        if (entry instanceof Entry.AtEpoch based && based.epoch() != was.epoch()) {
-            return name + ": an entry based on epoch " + based.epoch() + " changed it at epoch " + was.epoch();
+        if (entry instanceof LogEntry.AtEpoch atEpoch && atEpoch.epoch() != previous.epoch()) {
+            return subject + ": an entry based on epoch " + atEpoch.epoch() + " changed it at epoch "
+                    + previous.epoch();
         }
-        if (is.epoch() < was.epoch()
-                || is.names().publishedEpoch() < was.names().publishedEpoch()) {
-            return name + ": its epoch went from " + was.epoch() + " to " + is.epoch() + ", its names from "
-                    + was.names().publishedEpoch() + " to " + is.names().publishedEpoch();
+        if (current.epoch() < previous.epoch()
+                || current.dns().publishedEpoch() < previous.dns().publishedEpoch()) {
+            return subject + ": its epoch went from " + previous.epoch() + " to " + current.epoch()
+                    + ", its names from " + previous.dns().publishedEpoch() + " to "
+                    + current.dns().publishedEpoch();
         }
-        boolean moved =
-                !is.primary().equals(was.primary()) || !is.primaryInstance().equals(was.primaryInstance());
-        boolean choosing = was.phase() instanceof Phase.Sealing || was.phase() instanceof Phase.Draining;
-        boolean recovered = entry instanceof MemberEntries.GroupAdopted && is.epoch() > was.epoch();
-        if (moved
+        boolean primaryChanged = !current.primary().equals(previous.primary())
+                || !current.primaryInstance().equals(previous.primaryInstance());
+        boolean selecting = previous.phase() instanceof Phase.Sealing || previous.phase() instanceof Phase.Draining;
+        boolean recovered = entry instanceof MemberEntries.GroupAdopted && current.epoch() > previous.epoch();
+        if (primaryChanged
                 && !recovered
-                && (is.epoch() != was.epoch() || !choosing || !(is.phase() instanceof Phase.Promoting))) {
-            return name + ": the primary went from " + was.primary() + " to " + is.primary()
+                && (current.epoch() != previous.epoch()
+                        || !selecting
+                        || !(current.phase() instanceof Phase.Promoting))) {
+            return subject + ": the primary went from " + previous.primary() + " to " + current.primary()
                     + " although nobody was being chosen";
         }
         return null;
     }
 
-    private static boolean remembers(ClusterState after, Group forgotten) {
-        FormerGroup former = after.formerGroups().get(forgotten.name());
-        return former != null && former.epoch() > forgotten.epoch();
+    private static boolean hasTombstone(ClusterState after, Group deleted) {
+        GroupTombstone tombstone = after.tombstones().get(deleted.name());
+        return tombstone != null && tombstone.epoch() > deleted.epoch();
     }
 }

@@ -19,11 +19,11 @@ public enum MasterChange {
     TAKES_NOT("leader-transfer-failed", "doesn't take over the lead");
 
     private final String kind;
-    private final String words;
+    private final String description;
 
-    MasterChange(String kind, String words) {
+    MasterChange(String kind, String description) {
         this.kind = kind;
-        this.words = words;
+        this.description = description;
     }
 
     /** The change's name in the switch log. */
@@ -32,7 +32,7 @@ public enum MasterChange {
     }
 
     /** The text that follows the master's name. */
-    public String words() {
-        return words;
+    public String description() {
+        return description;
     }
 }

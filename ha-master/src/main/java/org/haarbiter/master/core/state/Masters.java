@@ -15,7 +15,7 @@ import java.util.TreeSet;
 public record Masters(String self, SortedMap<String, String> sites) {
 
     /** A master that knows of no other. */
-    public static final Masters ALONE = new Masters("m1", new TreeMap<>());
+    public static final Masters SINGLE = new Masters("m1", new TreeMap<>());
 
     /** Copies the sites. */
     public Masters {
@@ -30,10 +30,10 @@ public record Masters(String self, SortedMap<String, String> sites) {
     }
 
     /** The masters whose testimony counts as that of another site: the masters of other sites, or all other masters if there are none. */
-    public SortedSet<String> elsewhere() {
-        String own = sites.getOrDefault(self, "");
+    public SortedSet<String> inOtherSites() {
+        String ownSite = sites.getOrDefault(self, "");
         TreeSet<String> names = new TreeSet<>(others());
-        names.removeIf(name -> sites.getOrDefault(name, "").equals(own));
+        names.removeIf(name -> sites.getOrDefault(name, "").equals(ownSite));
         return names.isEmpty() ? others() : names;
     }
 }

@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.state;
 
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.Sighting;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,34 +12,35 @@ import org.jspecify.annotations.Nullable;
  * @param address the address at which clients and replicas reach the member; only an operator changes it
  * @param serverId the server's lasting identity
  * @param electable whether the settings allow an automatic promotion
- * @param standing the member's relation to the present primary
+ * @param status the member's relation to the present primary
  * @param donor the member whose copy shall replace this member's data, until it follows again; null while no rebuild is ordered
  */
 public record Member(
         String name,
         String site,
-        Endpoint address,
+        HostPort address,
         String serverId,
         boolean electable,
-        Standing standing,
+        MembershipStatus status,
         @Nullable String donor) {
 
     /** The member as its agent reports it. */
-    public static Member of(Sighting s, Standing standing) {
-        return new Member(s.member(), s.site(), s.address(), s.serverId(), s.electable(), standing, null);
+    public static Member of(MemberReport report, MembershipStatus status) {
+        return new Member(
+                report.member(), report.site(), report.address(), report.serverId(), report.electable(), status, null);
     }
 
-    Member with(Standing newStanding) {
+    Member withStatus(MembershipStatus newStatus) {
         return new Member(
-                name, site, address, serverId, electable, newStanding, newStanding == Standing.AWAY ? donor : null);
+                name, site, address, serverId, electable, newStatus, newStatus == MembershipStatus.AWAY ? donor : null);
     }
 
     /** This member at another address. */
-    public Member at(Endpoint newAddress) {
-        return new Member(name, site, newAddress, serverId, electable, standing, donor);
+    public Member withAddress(HostPort newAddress) {
+        return new Member(name, site, newAddress, serverId, electable, status, donor);
     }
 
-    Member rebuiltFrom(String newDonor) {
-        return new Member(name, site, address, serverId, electable, standing, newDonor);
+    Member withDonor(String newDonor) {
+        return new Member(name, site, address, serverId, electable, status, newDonor);
     }
 }

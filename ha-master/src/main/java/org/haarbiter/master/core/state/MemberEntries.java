@@ -2,7 +2,7 @@ package org.haarbiter.master.core.state;
 
 import static org.haarbiter.master.core.state.Entries.details;
 import static org.haarbiter.master.core.state.Entries.event;
-import static org.haarbiter.master.core.state.Entries.steady;
+import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.util.Collections;
 import java.util.Map;
@@ -10,43 +10,43 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import org.haarbiter.words.Endpoint;
-import org.haarbiter.words.PositionKind;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** The entries that are written when a group is adopted or forgotten, and when its members come, go and are rebuilt. */
 public final class MemberEntries {
 
-    /** The entries of this file that are an {@link Entry.AtEpoch}. */
-    sealed interface AtEpoch extends Entry.AtEpoch {}
+    /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
+    sealed interface AtEpoch extends LogEntry.AtEpoch {}
 
-    /** The entries of this file that are an {@link Entry.AtAnyEpoch}. */
-    sealed interface AtAnyEpoch extends Entry.AtAnyEpoch {}
+    /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /**
      * A group is adopted: its topology was unambiguous, or an operator named the primary.
      *
-     * @param start the primary as it was found
+     * @param initial the primary as it was found
      * @param acceptDataLoss whether an operator accepts that data on other members may be lost
      * @param replacedEpoch the epoch of the log's outdated record of the group, which this adoption replaces; 0 if the log has none
      * @param reportedEpoch the highest epoch that an agent reported; the group continues above it
      * @param groupId the ID that the group has had so far; 0 to draw a new one
      */
-    @Entry.Kind("group-adopted")
+    @LogEntry.Kind("group-adopted")
     public record GroupAdopted(
             String group,
             String engine,
             PositionKind positionKind,
             Policy policy,
-            Start start,
+            InitialPrimary initial,
             boolean acceptDataLoss,
             SortedMap<String, Member> members,
             long replacedEpoch,
             long reportedEpoch,
             long groupId,
-            String by,
+            String actor,
             String evidence,
-            long wallMillis)
+            long timestampMillis)
             implements AtAnyEpoch {
         /** Copies the members. */
         public GroupAdopted {
@@ -57,20 +57,20 @@ public final class MemberEntries {
          * The primary as it was found.
          *
          * @param instance the primary's server process
-         * @param acknowledgers how many acknowledgements the primary's commits are known to have waited for
+         * @param requiredAcks how many acknowledgements the primary's commits are known to have waited for
          * @param floor the position that the primary held. It isn't known how earlier commits were acknowledged, so every later candidate
          *     of a lossless group must hold this position
          */
-        public record Start(String primary, String instance, int acknowledgers, String floor) {}
+        public record InitialPrimary(String primary, String instance, int requiredAcks, String floor) {}
 
         /** The operators' orders that outlast a recovery. A scheduled switchover may have been carried out already. */
-        private Group.Maintenance keptOrders(Group.Maintenance before) {
+        private Group.Maintenance retainedMaintenance(Group.Maintenance before) {
             TreeMap<String, Pause> downtimes = new TreeMap<>(before.downtimes());
-            downtimes.remove(start.primary());
+            downtimes.remove(initial.primary());
             return new Group.Maintenance(
                     before.pause(),
                     downtimes,
-                    before.orders().withFenced(start.primary(), null).withSwitchover(null));
+                    before.overrides().withFenced(initial.primary(), null).withSwitchover(null));
         }
 
         @Override
@@ -81,13 +81,13 @@ public final class MemberEntries {
             }
             // Agents and DNS servers may know the epochs of a group of this name that was forgotten, and obey no older
             // one.
-            FormerGroup former = state.formerGroups().get(group);
-            long epoch = Math.max(reportedEpoch, former == null ? replacedEpoch : former.epoch()) + 1;
+            GroupTombstone tombstone = state.tombstones().get(group);
+            long epoch = Math.max(reportedEpoch, tombstone == null ? replacedEpoch : tombstone.epoch()) + 1;
             TreeMap<String, TrafficClass> classes = outdated == null
                     ? new TreeMap<>()
-                    : new TreeMap<>(outdated.names().classes());
-            if (former != null) {
-                former.classes().forEach(name -> classes.put(name, TrafficClass.REMOVED));
+                    : new TreeMap<>(outdated.dns().classes());
+            if (tombstone != null) {
+                tombstone.classes().forEach(name -> classes.put(name, TrafficClass.REMOVED));
             }
             Group adopted = new Group(
                     group,
@@ -95,41 +95,41 @@ public final class MemberEntries {
                     positionKind,
                     policy,
                     epoch,
-                    new Group.Reign(
-                            start.primary(),
-                            start.instance(),
-                            start.acknowledgers(),
-                            start.floor(),
+                    new Group.PrimaryTerm(
+                            initial.primary(),
+                            initial.instance(),
+                            initial.requiredAcks(),
+                            initial.floor(),
                             new TreeSet<>(),
                             ""),
                     new Phase.Promoting(""),
                     members,
                     outdated == null
-                            ? new Group.Maintenance(null, new TreeMap<>(), Orders.NONE)
-                            : keptOrders(outdated.maintenance()),
+                            ? new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE)
+                            : retainedMaintenance(outdated.maintenance()),
                     new Group.History(
-                            Streak.NONE,
-                            Lineage.adopted(members, start.primary()),
-                            new Past(
-                                    groupId == 0 ? Revisions.token(index, wallMillis) : groupId,
+                            ConsecutiveFailovers.NONE,
+                            WriterHistory.ofAdoption(members, initial.primary()),
+                            new MembershipHistory(
+                                    groupId == 0 ? Revisions.token(index, timestampMillis) : groupId,
                                     epoch,
                                     new TreeSet<>(),
                                     false,
                                     Revisions.NONE)),
-                    new Group.Names(
+                    new Group.DnsState(
                             classes,
-                            Serving.ofAll(new TreeSet<>(members.keySet())),
-                            outdated == null ? 0 : outdated.names().publishedEpoch()),
-                    Switches.NONE);
+                            ServingMembers.ofAll(new TreeSet<>(members.keySet())),
+                            outdated == null ? 0 : outdated.dns().publishedEpoch()),
+                    PendingHooks.NONE);
             return state.withAdopted(
                     adopted,
                     event(
                             index,
                             this,
                             epoch,
-                            SwitchStep.GROUP_ADOPTED.word(),
-                            by,
-                            "adopted with primary " + start.primary() + " and " + (members.size() - 1) + " replicas"
+                            SwitchStep.GROUP_ADOPTED.kind(),
+                            actor,
+                            "adopted with primary " + initial.primary() + " and " + (members.size() - 1) + " replicas"
                                     + (outdated == null ? "" : ", replacing the log's outdated epoch " + replacedEpoch)
                                     + (acceptDataLoss ? "; data loss accepted by a person" : ""),
                             details(
@@ -138,7 +138,7 @@ public final class MemberEntries {
                                     "members",
                                     String.join(",", members.keySet()),
                                     "primary",
-                                    start.primary())));
+                                    initial.primary())));
         }
     }
 
@@ -146,37 +146,38 @@ public final class MemberEntries {
      * An operator has announced a group whose agents haven't all reported. The group is adopted automatically once they have, with this
      * policy. A new announcement replaces the previous one; an adopted group isn't expected any more.
      *
-     * @param expected the group and its policy
+     * @param registered the group and its policy
      */
-    @Entry.Kind("group-expected")
-    public record GroupExpected(Expected expected) implements AtAnyEpoch {
+    @LogEntry.Kind("group-expected")
+    public record GroupRegistered(RegisteredGroup registered) implements AtAnyEpoch {
         @Override
         public String group() {
-            return expected.group();
+            return registered.group();
         }
 
         @Override
-        public long wallMillis() {
-            return expected.wallMillis();
+        public long timestampMillis() {
+            return registered.timestampMillis();
         }
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            if (state.group(expected.group()) != null) {
+            if (state.group(registered.group()) != null) {
                 return state;
             }
-            String addresses = Expected.words(expected.members());
-            return state.withExpected(
-                    expected,
+            String addresses = RegisteredGroup.describe(registered.members());
+            return state.withRegistered(
+                    registered,
                     event(
                             index,
                             this,
                             0,
                             "group-expected",
-                            expected.by(),
+                            registered.actor(),
                             "expected at " + addresses + ", to be "
-                                    + expected.policy().words(expected.positionKind()) + ": " + expected.reason(),
-                            details("engine", expected.engine(), "members", addresses)));
+                                    + registered.policy().describe(registered.positionKind()) + ": "
+                                    + registered.reason(),
+                            details("engine", registered.engine(), "members", addresses)));
         }
     }
 
@@ -185,83 +186,89 @@ public final class MemberEntries {
      *
      * @param epoch the adopted group's epoch; 0 for a group that is only expected
      */
-    @Entry.Kind("group-forgotten")
-    public record GroupForgotten(String group, long epoch, String by, String reason, long wallMillis)
+    @LogEntry.Kind("group-forgotten")
+    public record GroupDeleted(String group, long epoch, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
+            Group current = state.group(group);
             if (epoch > 0) {
-                return present == null || present.epoch() != epoch
+                return current == null || current.epoch() != epoch
                         ? state
                         : state.withoutGroup(
-                                present,
+                                current,
                                 event(
                                         index,
                                         this,
                                         epoch,
                                         "group-forgotten",
-                                        by,
+                                        actor,
                                         "gone for good, with members "
                                                 + String.join(
-                                                        ", ", present.members().keySet()) + ": " + reason,
-                                        details("primary", present.primary())));
+                                                        ", ", current.members().keySet()) + ": " + reason,
+                                        details("primary", current.primary())));
             }
-            return state.expectedGroup(group) == null
+            return state.registeredGroup(group) == null
                     ? state
-                    : state.withoutExpected(
-                            group, event(index, this, 0, "group-forgotten", by, reason, new TreeMap<>()));
+                    : state.withoutRegistered(
+                            group, event(index, this, 0, "group-forgotten", actor, reason, new TreeMap<>()));
         }
     }
 
     /**
      * Another cluster keeps the group from now on, or does so no more.
      *
-     * @param cluster that cluster's name; empty if these masters may adopt the group again
+     * @param ownerCluster that cluster's name; empty if these masters may adopt the group again
      * @param epoch the newest epoch that the group is known to have had. A later adoption goes on above it
      * @param released true if the group was adopted here, at that epoch
      */
-    @Entry.Kind("keeper-changed")
-    public record KeeperChanged(
-            String group, String cluster, long epoch, boolean released, String by, String reason, long wallMillis)
+    @LogEntry.Kind("keeper-changed")
+    public record OwnerChanged(
+            String group,
+            String ownerCluster,
+            long epoch,
+            boolean released,
+            String actor,
+            String reason,
+            long timestampMillis)
             implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            if (released ? steady(state, group, epoch) == null : state.group(group) != null) {
+            if (released ? steadyGroup(state, group, epoch) == null : state.group(group) != null) {
                 return state;
             }
-            String what = cluster.isEmpty()
+            String description = ownerCluster.isEmpty()
                     ? "no other cluster keeps it any more"
-                    : (released ? "released to cluster " : "left to cluster ") + cluster;
-            return state.withKeeper(
+                    : (released ? "released to cluster " : "left to cluster ") + ownerCluster;
+            return state.withOwner(
                     group,
-                    cluster,
+                    ownerCluster,
                     epoch,
                     event(
                             index,
                             this,
                             released ? epoch : 0,
                             "keeper-changed",
-                            by,
-                            what + ": " + reason,
-                            details("cluster", cluster)));
+                            actor,
+                            description + ": " + reason,
+                            details("cluster", ownerCluster)));
         }
     }
 
     /** A new member, or a member that was away, follows the primary from now on and may acknowledge. */
-    @Entry.Kind("member-joined")
-    public record MemberJoined(String group, long epoch, Member member, String evidence, long wallMillis)
+    @LogEntry.Kind("member-joined")
+    public record MemberJoined(String group, long epoch, Member member, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null || member.name().equals(present.primary())) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null || member.name().equals(current.primary())) {
                 return state;
             }
-            boolean known = present.members().containsKey(member.name());
+            boolean known = current.members().containsKey(member.name());
             return state.with(
-                    present.withMember(member.with(Standing.FOLLOWING))
-                            .withLineage(present.history().lineage().joined(member.name())),
+                    current.withMember(member.withStatus(MembershipStatus.FOLLOWING))
+                            .withWriterHistory(current.history().writerHistory().withJoined(member.name())),
                     event(
                             index,
                             this,
@@ -274,17 +281,17 @@ public final class MemberEntries {
     }
 
     /** A replica's server has ended and everything it acknowledged is held by the others: it counts no more. */
-    @Entry.Kind("member-away")
-    public record MemberAway(String group, long epoch, String member, String evidence, long wallMillis)
+    @LogEntry.Kind("member-away")
+    public record MemberOutOfSync(String group, long epoch, String member, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null || !present.members().containsKey(member) || member.equals(present.primary())) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null || !current.members().containsKey(member) || member.equals(current.primary())) {
                 return state;
             }
             return state.with(
-                    present.withMember(present.member(member).with(Standing.AWAY)),
+                    current.withMember(current.member(member).withStatus(MembershipStatus.AWAY)),
                     event(
                             index,
                             this,
@@ -301,34 +308,34 @@ public final class MemberEntries {
      *
      * @param floor the position that every later candidate must hold; it contains all that the member can have acknowledged
      */
-    @Entry.Kind("member-removed")
+    @LogEntry.Kind("member-removed")
     public record MemberRemoved(
-            String group, long epoch, String member, String floor, String by, String reason, long wallMillis)
+            String group, long epoch, String member, String floor, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null
-                    || !present.members().containsKey(member)
-                    || member.equals(present.primary())
-                    || present.pinned().contains(member)) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null
+                    || !current.members().containsKey(member)
+                    || member.equals(current.primary())
+                    || current.pinnedMembers().contains(member)) {
                 return state;
             }
             return state.with(
-                    present.withoutMember(member, floor),
+                    current.withoutMember(member, floor),
                     event(
                             index,
                             this,
                             epoch,
                             "member-removed",
-                            by,
+                            actor,
                             member + " is no member any more: " + reason,
                             details("member", member)));
         }
     }
 
     /** A member's address in the log, and the address that replaces it. */
-    public record Move(Endpoint from, Endpoint to) {
+    public record Move(HostPort from, HostPort to) {
         @Override
         public String toString() {
             return "from " + from + " to " + to;
@@ -341,9 +348,9 @@ public final class MemberEntries {
      *
      * @param moves by member
      */
-    @Entry.Kind("addresses-confirmed")
+    @LogEntry.Kind("addresses-confirmed")
     public record AddressesConfirmed(
-            String group, SortedMap<String, Move> moves, String by, String reason, long wallMillis)
+            String group, SortedMap<String, Move> moves, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
         /** Copies the moves. */
         public AddressesConfirmed {
@@ -353,7 +360,7 @@ public final class MemberEntries {
         /** The moves, as a clause. */
         public String describe() {
             return moves.entrySet().stream()
-                    .map(each -> each.getKey() + " " + each.getValue())
+                    .map(entry -> entry.getKey() + " " + entry.getValue())
                     .collect(Collectors.joining(", "));
         }
 
@@ -364,35 +371,36 @@ public final class MemberEntries {
                 return state;
             }
             TreeMap<String, String> details = new TreeMap<>();
-            for (Map.Entry<String, Move> each : moves.entrySet()) {
-                Member member = changed.members().get(each.getKey());
-                if (member == null || !member.address().equals(each.getValue().from())) {
+            for (Map.Entry<String, Move> entry : moves.entrySet()) {
+                Member member = changed.members().get(entry.getKey());
+                if (member == null || !member.address().equals(entry.getValue().from())) {
                     return state;
                 }
-                changed = changed.withMember(member.at(each.getValue().to()));
-                details.put("address_" + member.name(), each.getValue().toString());
+                changed = changed.withMember(member.withAddress(entry.getValue().to()));
+                details.put("address_" + member.name(), entry.getValue().toString());
             }
             String text = "address changed: " + describe() + ": " + reason;
-            return state.with(changed, event(index, this, changed.epoch(), "addresses-confirmed", by, text, details));
+            return state.with(
+                    changed, event(index, this, changed.epoch(), "addresses-confirmed", actor, text, details));
         }
     }
 
     /**
      * All data of a member that is away is to be replaced by a copy of the donor's.
      *
-     * @param stranger the reported details of a server that never was a member, and becomes one by this entry; null for existing members
+     * @param newMember the reported details of a server that never was a member, and becomes one by this entry; null for existing members
      */
-    @Entry.Kind("rebuild-started")
+    @LogEntry.Kind("rebuild-started")
     public record RebuildStarted(
             String group,
             long epoch,
             String member,
-            @Nullable Member stranger,
+            @Nullable Member newMember,
             String donor,
-            String by,
+            String actor,
             String reason,
             SortedMap<String, String> evidence,
-            long wallMillis)
+            long timestampMillis)
             implements AtEpoch {
         /** Copies the evidence. */
         public RebuildStarted {
@@ -401,25 +409,25 @@ public final class MemberEntries {
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            Member known = present == null ? null : present.members().getOrDefault(member, stranger);
-            if (present == null
+            Group current = steadyGroup(state, group, epoch);
+            Member known = current == null ? null : current.members().getOrDefault(member, newMember);
+            if (current == null
                     || known == null
-                    || known.standing() != Standing.AWAY
-                    || member.equals(present.primary())) {
+                    || known.status() != MembershipStatus.AWAY
+                    || member.equals(current.primary())) {
                 return state;
             }
             TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("member", member);
             details.put("donor", donor);
             return state.with(
-                    present.withMember(known.rebuiltFrom(donor)),
+                    current.withMember(known.withDonor(donor)),
                     event(
                             index,
                             this,
                             epoch,
                             "rebuild-started",
-                            by,
+                            actor,
                             member + " is rebuilt from " + donor + ": " + reason,
                             details));
         }
@@ -429,47 +437,48 @@ public final class MemberEntries {
      * An operator has taken a replica out of service. The replica is fenced, and stops counting once it is proved that this loses
      * nothing.
      */
-    @Entry.Kind("member-fenced")
-    public record MemberFenced(String group, long epoch, String member, String by, String reason, long wallMillis)
+    @LogEntry.Kind("member-fenced")
+    public record MemberFenced(
+            String group, long epoch, String member, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null || !present.members().containsKey(member) || member.equals(present.primary())) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null || !current.members().containsKey(member) || member.equals(current.primary())) {
                 return state;
             }
-            Orders.Fenced order = new Orders.Fenced(by, reason, wallMillis);
+            OperatorOverrides.Fenced order = new OperatorOverrides.Fenced(actor, reason, timestampMillis);
             return state.with(
-                    present.withOrders(present.maintenance().orders().withFenced(member, order)),
+                    current.withOverrides(current.maintenance().overrides().withFenced(member, order)),
                     event(
                             index,
                             this,
                             epoch,
                             "member-fenced",
-                            by,
+                            actor,
                             member + " is out of service: " + reason,
                             details("member", member)));
         }
     }
 
     /** A person lets a member serve again. */
-    @Entry.Kind("member-unfenced")
-    public record MemberUnfenced(String group, String member, String by, String reason, long wallMillis)
+    @LogEntry.Kind("member-unfenced")
+    public record MemberUnfenced(String group, String member, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            if (present == null || !present.outOfService(member)) {
+            Group current = state.group(group);
+            if (current == null || !current.isOutOfService(member)) {
                 return state;
             }
             return state.with(
-                    present.withOrders(present.maintenance().orders().withFenced(member, null)),
+                    current.withOverrides(current.maintenance().overrides().withFenced(member, null)),
                     event(
                             index,
                             this,
-                            present.epoch(),
+                            current.epoch(),
                             "member-unfenced",
-                            by,
+                            actor,
                             member + " may serve again: " + reason,
                             details("member", member)));
         }

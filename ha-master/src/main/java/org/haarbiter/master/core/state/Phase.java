@@ -28,26 +28,26 @@ public sealed interface Phase {
      * already follows it, so that the candidate's first commits don't wait for a replica.
      *
      * @param candidate the only member that may be chosen
-     * @param vanguard the replica that goes over to the candidate; null if the primary can't spare a replica
-     * @param by who asked for the switch
+     * @param repointedReplica the replica that goes over to the candidate; null if the primary can't spare a replica
+     * @param actor who asked for the switch
      * @param reason why the switch was asked for
      * @param drill true if the switchover is a drill
      */
-    record Preparing(String candidate, @Nullable String vanguard, String by, String reason, boolean drill)
+    record Preparing(String candidate, @Nullable String repointedReplica, String actor, String reason, boolean drill)
             implements Phase {}
 
     /**
      * A planned switch: the primary refuses new writes and still feeds its replicas, until one has everything.
      *
      * @param candidate the only member that may be chosen
-     * @param vanguard the replica that follows the candidate already; null where none does
+     * @param repointedReplica the replica that follows the candidate already; null where none does
      */
-    record Draining(String candidate, @Nullable String vanguard) implements Phase {}
+    record Draining(String candidate, @Nullable String repointedReplica) implements Phase {}
 
     /**
      * The group's primary is to open writes under the group's epoch and hasn't said yet that it did.
      *
-     * @param upTo the position it must have applied first
+     * @param targetPosition the position it must have applied first
      */
-    record Promoting(String upTo) implements Phase {}
+    record Promoting(String targetPosition) implements Phase {}
 }

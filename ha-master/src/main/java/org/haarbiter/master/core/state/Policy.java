@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.state;
 
 import java.util.Locale;
-import org.haarbiter.words.PositionKind;
+import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *     last heard; 0 for no limit
  * @param maxLagTransactions with {@link Durability#BOUNDED}: how many transactions a candidate may lack of those that the
  *     primary was heard to have. For Redis, bytes of the replication stream. 0 for no limit
- * @param onNoAcknowledger whether writes wait when no replica is left to acknowledge them, which {@link Durability#LOSSLESS}
+ * @param onNoSyncReplica whether writes wait when no replica is left to acknowledge them, which {@link Durability#LOSSLESS}
  *     groups require. For Redis with {@link Durability#BOUNDED}: whether writes are refused when no replica is attached
  * @param priority the order in which groups switch when many must: from 1 (first) to 9 (last)
  * @param drills what may be done to the group to prove that it can switch
@@ -21,37 +21,39 @@ public record Policy(
         Durability durability,
         long maxLagMillis,
         long maxLagTransactions,
-        OnNoAcknowledger onNoAcknowledger,
+        NoSyncReplicaPolicy onNoSyncReplica,
         int priority,
-        Drills drills) {
+        DrillPolicy drills) {
 
     /** The priority of a group for which nobody has set one. */
-    public static final int USUAL_PRIORITY = 5;
+    public static final int DEFAULT_PRIORITY = 5;
 
-    private static final int LEAST_PRIORITY = 9;
+    private static final int LOWEST_PRIORITY = 9;
 
     /** The policy that loses no writes, and waits instead. */
-    public static final Policy LOSSLESS = new Policy(Durability.LOSSLESS, 0, 0, OnNoAcknowledger.WAIT, USUAL_PRIORITY);
+    public static final Policy LOSSLESS =
+            new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, DEFAULT_PRIORITY);
 
     /** The policy that loses the newest writes rather than wait. */
     public static final Policy AVAILABLE =
-            new Policy(Durability.AVAILABLE, 0, 0, OnNoAcknowledger.WAIT, USUAL_PRIORITY);
+            new Policy(Durability.AVAILABLE, 0, 0, NoSyncReplicaPolicy.WAIT, DEFAULT_PRIORITY);
 
     /** Creates a policy that allows no drills. */
     public Policy(
             Durability durability,
             long maxLagMillis,
             long maxLagTransactions,
-            OnNoAcknowledger onNoAcknowledger,
+            NoSyncReplicaPolicy onNoSyncReplica,
             int priority) {
-        this(durability, maxLagMillis, maxLagTransactions, onNoAcknowledger, priority, Drills.NONE);
+        this(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, DrillPolicy.NONE);
     }
 
     /** The reason why these values are no valid policy; null if they are valid. */
     public static @Nullable String problem(
             Durability durability, long maxLagMillis, long maxLagTransactions, long priority) {
-        if (priority < 1 || priority > LEAST_PRIORITY) {
-            return "priority is " + priority + " (must be 1, switched first, to " + LEAST_PRIORITY + ", switched last)";
+        if (priority < 1 || priority > LOWEST_PRIORITY) {
+            return "priority is " + priority + " (must be 1, switched first, to " + LOWEST_PRIORITY
+                    + ", switched last)";
         }
         if (maxLagMillis < 0 || maxLagTransactions < 0) {
             return "a candidate's lag is limited to " + maxLagMillis + " ms and " + maxLagTransactions
@@ -72,28 +74,28 @@ public record Policy(
 
     /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
-        return new Policy(durability, millis, maxLagTransactions, onNoAcknowledger, priority, drills);
+        return new Policy(durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills);
     }
 
     /** The durability with its limits, as text for operators. */
-    public String words(PositionKind kind) {
-        return promise(kind)
-                + (priority == USUAL_PRIORITY ? "" : ", priority " + priority)
-                + (drills == Drills.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT));
+    public String describe(PositionKind kind) {
+        return describeDurability(kind)
+                + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
+                + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT));
     }
 
-    private String promise(PositionKind kind) {
+    private String describeDurability(PositionKind kind) {
         if (durability != Durability.BOUNDED) {
-            return durability == Durability.LOSSLESS ? "lossless" + withoutAcknowledger() : "available";
+            return durability == Durability.LOSSLESS ? "lossless" + describeNoSyncReplica() : "available";
         }
         return "bounded to "
                 + (maxLagMillis > 0 ? maxLagMillis + " ms" : "")
                 + (maxLagMillis > 0 && maxLagTransactions > 0 ? " and " : "")
                 + (maxLagTransactions > 0 ? maxLagTransactions + " " + kind.unit() : "")
-                + (kind.acknowledgersLimit() == 0 ? withoutAcknowledger() : "");
+                + (kind.maxRequiredAcks() == 0 ? describeNoSyncReplica() : "");
     }
 
-    private String withoutAcknowledger() {
-        return ", on-no-acknowledger " + onNoAcknowledger.name().toLowerCase(Locale.ROOT);
+    private String describeNoSyncReplica() {
+        return ", on-no-acknowledger " + onNoSyncReplica.name().toLowerCase(Locale.ROOT);
     }
 }

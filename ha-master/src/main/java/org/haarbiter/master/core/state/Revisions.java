@@ -2,21 +2,21 @@ package org.haarbiter.master.core.state;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.haarbiter.words.EpochStamp;
+import org.haarbiter.common.model.EpochStamp;
 
 /**
  * The tokens of the newest decisions about a group, by which a leader recognizes the {@link EpochStamp}s that its own log issued.
  * Immutable.
  *
  * @param newest the number of the newest decision; 0 before the first
- * @param tokens the tokens of at most {@value #KEPT} decisions, the newest last
+ * @param tokens the tokens of at most {@value #MAX_TOKENS} decisions, the newest last
  */
 public record Revisions(long newest, List<Long> tokens) {
     /** No decision yet. */
     public static final Revisions NONE = new Revisions(0, List.of());
 
     /** A failover and the return of the old primary take about five decisions. */
-    private static final int KEPT = 64;
+    private static final int MAX_TOKENS = 64;
 
     /** Copies the tokens. */
     public Revisions {
@@ -28,13 +28,13 @@ public record Revisions(long newest, List<Long> tokens) {
      * two logs share a token only if both wrote the same index in the same millisecond.
      */
     Revisions next(AuditEvent event) {
-        List<Long> kept = new ArrayList<>(tokens.subList(tokens.size() < KEPT ? 0 : 1, tokens.size()));
-        kept.add(token(event.index(), event.wallMillis()));
-        return new Revisions(newest + 1, kept);
+        List<Long> retained = new ArrayList<>(tokens.subList(tokens.size() < MAX_TOKENS ? 0 : 1, tokens.size()));
+        retained.add(token(event.index(), event.wallMillis()));
+        return new Revisions(newest + 1, retained);
     }
 
-    static long token(long index, long wallMillis) {
-        return (index << 44) ^ wallMillis;
+    static long token(long index, long timestampMillis) {
+        return (index << 44) ^ timestampMillis;
     }
 
     long newestToken() {

@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.state;
 
+import static org.haarbiter.master.core.state.Entries.abortMessage;
 import static org.haarbiter.master.core.state.Entries.details;
 import static org.haarbiter.master.core.state.Entries.event;
-import static org.haarbiter.master.core.state.Entries.givenUp;
-import static org.haarbiter.master.core.state.Entries.steady;
+import static org.haarbiter.master.core.state.Entries.steadyGroup;
 
 import java.util.Collections;
 import java.util.Objects;
@@ -16,29 +16,31 @@ import org.jspecify.annotations.Nullable;
 /** The log entries on the way from one primary to the next. */
 public final class SwitchEntries {
 
-    /** The entries of this file that are an {@link Entry.AtEpoch}. */
-    sealed interface AtEpoch extends Entry.AtEpoch {}
+    /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
+    sealed interface AtEpoch extends LogEntry.AtEpoch {}
 
-    /** The entries of this file that are an {@link Entry.AtAnyEpoch}. */
-    sealed interface AtAnyEpoch extends Entry.AtAnyEpoch {}
+    /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /** An operator has scheduled a planned switch for later. */
-    @Entry.Kind("switchover-scheduled")
-    public record SwitchoverScheduled(String group, Orders.Scheduled order, long wallMillis) implements AtAnyEpoch {
+    @LogEntry.Kind("switchover-scheduled")
+    public record SwitchoverScheduled(String group, OperatorOverrides.Scheduled schedule, long timestampMillis)
+            implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            return present == null
+            Group current = state.group(group);
+            return current == null
                     ? state
                     : state.with(
-                            present.withOrders(present.maintenance().orders().withSwitchover(order)),
+                            current.withOverrides(
+                                    current.maintenance().overrides().withSwitchover(schedule)),
                             event(
                                     index,
                                     this,
-                                    present.epoch(),
+                                    current.epoch(),
                                     "switchover-scheduled",
-                                    order.by(),
-                                    order.words() + ": " + order.reason(),
+                                    schedule.actor(),
+                                    schedule.describe() + ": " + schedule.reason(),
                                     new TreeMap<>()));
         }
     }
@@ -46,27 +48,28 @@ public final class SwitchEntries {
     /**
      * A scheduled switch is cancelled.
      *
-     * @param atWallMillis the time for which the switch was scheduled; a switch scheduled for another time isn't affected
+     * @param atMillis the time for which the switch was scheduled; a switch scheduled for another time isn't affected
      */
-    @Entry.Kind("switchover-unscheduled")
-    public record SwitchoverUnscheduled(String group, long atWallMillis, String by, String reason, long wallMillis)
+    @LogEntry.Kind("switchover-unscheduled")
+    public record SwitchoverUnscheduled(String group, long atMillis, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            Orders.Scheduled order =
-                    present == null ? null : present.maintenance().orders().switchover();
-            return present == null || order == null || order.atWallMillis() != atWallMillis
+            Group current = state.group(group);
+            OperatorOverrides.Scheduled schedule =
+                    current == null ? null : current.maintenance().overrides().switchover();
+            return current == null || schedule == null || schedule.atMillis() != atMillis
                     ? state
                     : state.with(
-                            present.withOrders(present.maintenance().orders().withSwitchover(null)),
+                            current.withOverrides(
+                                    current.maintenance().overrides().withSwitchover(null)),
                             event(
                                     index,
                                     this,
-                                    present.epoch(),
+                                    current.epoch(),
                                     "switchover-unscheduled",
-                                    by,
-                                    "there is no " + order.words() + " any more: " + reason,
+                                    actor,
+                                    "there is no " + schedule.describe() + " any more: " + reason,
                                     new TreeMap<>()));
         }
     }
@@ -74,100 +77,104 @@ public final class SwitchEntries {
     /**
      * A person wants a planned switch. The primary writes on under its epoch while the candidate catches up.
      *
-     * @param vanguard the replica that goes over to the candidate beforehand; null for none
+     * @param repointedReplica the replica that goes over to the candidate beforehand; null for none
      * @param drill true if the switchover is a drill
      */
-    @Entry.Kind("preparation-started")
+    @LogEntry.Kind("preparation-started")
     public record PreparationStarted(
             String group,
             long epoch,
             String candidate,
-            @Nullable String vanguard,
-            String by,
+            @Nullable String repointedReplica,
+            String actor,
             String reason,
             boolean drill,
-            long wallMillis)
+            long timestampMillis)
             implements AtEpoch {
         /** The same switchover, as a drill. */
         public PreparationStarted asDrill() {
-            return new PreparationStarted(group, epoch, candidate, vanguard, by, reason, true, wallMillis);
+            return new PreparationStarted(
+                    group, epoch, candidate, repointedReplica, actor, reason, true, timestampMillis);
         }
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = steady(state, group, epoch);
-            if (present == null || !present.members().containsKey(candidate)) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null || !current.members().containsKey(candidate)) {
                 return state;
             }
             TreeMap<String, String> details = new TreeMap<>();
             details.put("candidate", candidate);
-            details.put("from", present.primary());
-            if (vanguard != null) {
-                details.put("vanguard", vanguard);
+            details.put("from", current.primary());
+            if (repointedReplica != null) {
+                details.put("vanguard", repointedReplica);
             }
-            Orders.Scheduled scheduled = present.maintenance().orders().switchover();
+            OperatorOverrides.Scheduled scheduled =
+                    current.maintenance().overrides().switchover();
             // It is made now; one that is to come stays.
-            Orders orders = scheduled != null && scheduled.atWallMillis() <= wallMillis
-                    ? present.maintenance().orders().withSwitchover(null)
-                    : present.maintenance().orders();
-            Switches.Switch prepared = new Switches.Switch(
-                    index, epoch + 1, true, false, false, present.primary(), candidate, by, reason, false, null);
+            OperatorOverrides overrides = scheduled != null && scheduled.atMillis() <= timestampMillis
+                    ? current.maintenance().overrides().withSwitchover(null)
+                    : current.maintenance().overrides();
+            PendingHooks.Switch prepared = new PendingHooks.Switch(
+                    index, epoch + 1, true, false, false, current.primary(), candidate, actor, reason, false, null);
             return state.with(
-                    present.withPhase(new Phase.Preparing(candidate, vanguard, by, reason, drill))
-                            .withOrders(orders)
-                            .withSwitches(present.switches().with(prepared)),
-                    event(index, this, epoch, "preparation-started", by, reason, details));
+                    current.withPhase(new Phase.Preparing(candidate, repointedReplica, actor, reason, drill))
+                            .withOverrides(overrides)
+                            .withPendingHooks(current.pendingHooks().with(prepared)),
+                    event(index, this, epoch, "preparation-started", actor, reason, details));
         }
     }
 
     /** A planned switch is given up before the primary was drained. */
-    @Entry.Kind("preparation-ended")
-    public record PreparationEnded(String group, long epoch, String cause, long wallMillis) implements AtEpoch {
+    @LogEntry.Kind("preparation-ended")
+    public record PreparationAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            if (present == null || present.epoch() != epoch || !(present.phase() instanceof Phase.Preparing)) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Preparing)) {
                 return state;
             }
-            String sentence = givenUp(present, cause);
+            String message = abortMessage(current, cause);
             return state.with(
-                    present.withPhase(new Phase.Steady())
-                            .withSwitches(present.switches().ended(new Switches.End(index, false, sentence))),
-                    event(index, this, epoch, "preparation-ended", "arbiter", sentence, new TreeMap<>()));
+                    current.withPhase(new Phase.Steady())
+                            .withPendingHooks(
+                                    current.pendingHooks().withEnded(new PendingHooks.End(index, false, message))),
+                    event(index, this, epoch, "preparation-ended", "arbiter", message, new TreeMap<>()));
         }
     }
 
     /** A person wants to see that the group survives the death of its primary's server. */
-    @Entry.Kind("drill-started")
-    public record DrillStarted(String group, long epoch, String by, String reason, long wallMillis) implements AtEpoch {
+    @LogEntry.Kind("drill-started")
+    public record DrillStarted(String group, long epoch, String actor, String reason, long timestampMillis)
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            return present == null || present.epoch() != epoch || !(present.phase() instanceof Phase.Steady)
+            Group current = state.group(group);
+            return current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Steady)
                     ? state
                     : state.with(
-                            present.withPhase(new Phase.Drilling()),
+                            current.withPhase(new Phase.Drilling()),
                             event(
                                     index,
                                     this,
                                     epoch,
                                     "drill-started",
-                                    by,
-                                    "the server of " + present.primary() + " is killed for a drill: " + reason,
-                                    details("member", present.primary())));
+                                    actor,
+                                    "the server of " + current.primary() + " is killed for a drill: " + reason,
+                                    details("member", current.primary())));
         }
     }
 
     /** A drill has ended without the primary's server being killed. */
-    @Entry.Kind("drill-ended")
-    public record DrillEnded(String group, long epoch, String cause, long wallMillis) implements AtEpoch {
+    @LogEntry.Kind("drill-ended")
+    public record DrillAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            return present == null || present.epoch() != epoch || !(present.phase() instanceof Phase.Drilling)
+            Group current = state.group(group);
+            return current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Drilling)
                     ? state
                     : state.with(
-                            present.withPhase(new Phase.Steady()),
+                            current.withPhase(new Phase.Steady()),
                             event(
                                     index,
                                     this,
@@ -183,32 +190,32 @@ public final class SwitchEntries {
      * A switch begins: the epoch grows, the old primary is to be fenced (or drained, when planned) and the replicas sealed.
      *
      * @param baseEpoch the epoch at which the switch was decided; the new epoch is one more
-     * @param planned drain the primary instead of sealing the replicas
+     * @param switchover drain the primary instead of sealing the replicas
      * @param target the only member that may be chosen; null for the best candidate, but never null when planned
-     * @param vanguard when planned, the replica that follows the candidate already; null for none
+     * @param repointedReplica when planned, the replica that follows the candidate already; null for none
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
-     * @param failovers the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
+     * @param failoverCount the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
      *     failover
      * @param detection how long the primary had served no writes; ignored if this switch supersedes another
      * @param hookAfter true if a hook must run after the switch, even if another leader completes the switch
      * @param evidence the facts that were seen; for the audit log only
      */
-    @Entry.Kind("switch-started")
+    @LogEntry.Kind("switch-started")
     public record SwitchStarted(
             String group,
             long baseEpoch,
             Trigger trigger,
-            boolean planned,
+            boolean switchover,
             @Nullable String target,
-            @Nullable String vanguard,
+            @Nullable String repointedReplica,
             boolean acceptDataLoss,
-            int failovers,
+            int failoverCount,
             boolean hookAfter,
-            String by,
+            String actor,
             String cause,
             Detection detection,
             SortedMap<String, String> evidence,
-            long wallMillis)
+            long timestampMillis)
             implements AtEpoch {
         @Override
         public long epoch() {
@@ -218,74 +225,75 @@ public final class SwitchEntries {
         /** Copies the evidence. */
         public SwitchStarted {
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
-            if (planned && target == null) {
+            if (switchover && target == null) {
                 throw new IllegalArgumentException("a planned switch names its candidate");
             }
         }
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            if (present == null || present.epoch() != baseEpoch) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != baseEpoch) {
                 return state;
             }
-            Phase phase = planned
-                    ? new Phase.Draining(Objects.requireNonNull(target), vanguard)
+            Phase phase = switchover
+                    ? new Phase.Draining(Objects.requireNonNull(target), repointedReplica)
                     : new Phase.Sealing(trigger, target, acceptDataLoss);
             TreeMap<String, String> details = new TreeMap<>(evidence);
-            details.put("from", present.primary());
+            details.put("from", current.primary());
             details.put("trigger", trigger.name());
             if (target != null) {
                 details.put("target", target);
             }
-            if (planned) {
+            if (switchover) {
                 details.put("planned", "true");
             }
-            if (vanguard != null) {
-                details.put("vanguard", vanguard);
+            if (repointedReplica != null) {
+                details.put("vanguard", repointedReplica);
             }
             if (acceptDataLoss) {
                 details.put("accept_data_loss", "true");
             }
-            WriteOutage outage = outage(present);
+            WriteOutage outage = outage(current);
             details.putAll(outage.details());
             // A drill is no sign of a fault, and must not make the next failover wait.
-            boolean counts = trigger.isFailover() && !(present.phase() instanceof Phase.Drilling);
-            Streak streak = counts
-                    ? new Streak(failovers, wallMillis)
-                    : present.history().streak();
+            boolean countsAsFailover = trigger.isFailover() && !(current.phase() instanceof Phase.Drilling);
+            ConsecutiveFailovers consecutiveFailovers = countsAsFailover
+                    ? new ConsecutiveFailovers(failoverCount, timestampMillis)
+                    : current.history().consecutiveFailovers();
             if (trigger == Trigger.MANUAL) {
-                streak = Streak.NONE;
+                consecutiveFailovers = ConsecutiveFailovers.NONE;
             }
-            Switches.Switch begun = new Switches.Switch(
+            PendingHooks.Switch started = new PendingHooks.Switch(
                     index,
                     baseEpoch + 1,
-                    planned,
+                    switchover,
                     true,
                     trigger == Trigger.MANUAL,
-                    present.primary(),
+                    current.primary(),
                     target == null ? "" : target,
-                    by,
+                    actor,
                     cause,
                     hookAfter,
                     null);
             return state.with(
-                    present.withEpoch(baseEpoch + 1, phase)
-                            .withStreak(streak)
-                            .withSwitches(present.switches().begun(begun).withOutage(outage)),
-                    event(index, this, baseEpoch + 1, SwitchStep.SWITCH_STARTED.word(), by, cause, details));
+                    current.withEpoch(baseEpoch + 1, phase)
+                            .withConsecutiveFailovers(consecutiveFailovers)
+                            .withPendingHooks(
+                                    current.pendingHooks().withStarted(started).withOutage(outage)),
+                    event(index, this, baseEpoch + 1, SwitchStep.SWITCH_STARTED.kind(), actor, cause, details));
         }
 
-        private WriteOutage outage(Group present) {
-            WriteOutage ongoing = present.switches().outage();
+        private WriteOutage outage(Group current) {
+            WriteOutage ongoing = current.pendingHooks().outage();
             if (ongoing != null) {
-                return ongoing.continuedAt(wallMillis);
+                return ongoing.continuedAt(timestampMillis);
             }
             // An operator's failover during a drill is no part of it, nor is a failure during a drill's preparation.
-            boolean drill = planned
-                    ? present.phase() instanceof Phase.Preparing preparing && preparing.drill()
-                    : present.phase() instanceof Phase.Drilling && trigger != Trigger.MANUAL;
-            return new WriteOutage(planned, drill, detection, wallMillis);
+            boolean drill = switchover
+                    ? current.phase() instanceof Phase.Preparing preparing && preparing.drill()
+                    : current.phase() instanceof Phase.Drilling && trigger != Trigger.MANUAL;
+            return new WriteOutage(switchover, drill, detection, timestampMillis);
         }
     }
 
@@ -293,70 +301,72 @@ public final class SwitchEntries {
      * The next primary is chosen. From here on only this candidate may get a lease.
      *
      * @param instance the candidate's server process; no other process may open under this epoch
-     * @param writer the candidate's server ID, as it appears in the transactions that it writes; empty if unknown
-     * @param upTo the position that the candidate must have applied before it opens
-     * @param behind the members whose whole history is part of the candidate's. Every other follower is away from here on, since
+     * @param writerId the candidate's server ID, as it appears in the transactions that it writes; empty if unknown
+     * @param targetPosition the position that the candidate must have applied before it opens
+     * @param compatible the members whose whole history is part of the candidate's. Every other follower is away from here on, since
      *     its extra writes would silently part its history from the new primary's
      * @param proof why no acknowledged write is lost, or a statement that some may be lost
      * @param evidence the facts that were seen; for the audit log only
      */
-    @Entry.Kind("candidate-chosen")
-    public record CandidateChosen(
+    @LogEntry.Kind("candidate-chosen")
+    public record CandidateSelected(
             String group,
             long epoch,
             String candidate,
             String instance,
-            String writer,
-            String upTo,
-            SortedSet<String> behind,
+            String writerId,
+            String targetPosition,
+            SortedSet<String> compatible,
             String proof,
             SortedMap<String, String> evidence,
-            long wallMillis)
+            long timestampMillis)
             implements AtEpoch {
         /** Copies the collections. */
-        public CandidateChosen {
-            behind = Collections.unmodifiableSortedSet(new TreeSet<>(behind));
+        public CandidateSelected {
+            compatible = Collections.unmodifiableSortedSet(new TreeSet<>(compatible));
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
         }
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            if (present == null
-                    || present.epoch() != epoch
-                    || !present.members().containsKey(candidate)) {
+            Group current = state.group(group);
+            if (current == null
+                    || current.epoch() != epoch
+                    || !current.members().containsKey(candidate)) {
                 return state;
             }
-            boolean choosing = present.phase() instanceof Phase.Sealing || present.phase() instanceof Phase.Draining;
-            if (!choosing) {
+            boolean selecting = current.phase() instanceof Phase.Sealing || current.phase() instanceof Phase.Draining;
+            if (!selecting) {
                 return state;
             }
-            Group next = present;
+            Group next = current;
             // Of whom isn't known to hold only what the candidate holds, the history may have parted from here on.
-            TreeSet<String> parted = new TreeSet<>(present.members().keySet());
-            parted.removeAll(behind);
-            parted.remove(candidate);
-            for (Member follower : present.followers()) {
-                if (!behind.contains(follower.name()) && !follower.name().equals(candidate)) {
-                    next = next.withMember(follower.with(Standing.AWAY));
+            TreeSet<String> diverged = new TreeSet<>(current.members().keySet());
+            diverged.removeAll(compatible);
+            diverged.remove(candidate);
+            for (Member replica : current.replicas()) {
+                if (!compatible.contains(replica.name()) && !replica.name().equals(candidate)) {
+                    next = next.withMember(replica.withStatus(MembershipStatus.AWAY));
                 }
             }
-            if (!candidate.equals(present.primary())) {
-                next = next.withMember(present.primaryMember().with(Standing.AWAY));
-                next = next.withMember(next.member(candidate).with(Standing.FOLLOWING));
+            if (!candidate.equals(current.primary())) {
+                next = next.withMember(current.primaryMember().withStatus(MembershipStatus.AWAY));
+                next = next.withMember(next.member(candidate).withStatus(MembershipStatus.FOLLOWING));
             }
-            String floor = present.promised(present.positionKind().parse(upTo)).toString();
-            next = next.withPrimary(candidate, instance, present.acknowledgers(), floor, new Phase.Promoting(upTo))
-                    .withLineage(present.history().lineage().chosen(writer, parted));
+            String floor = current.committedPart(current.positionKind().parse(targetPosition))
+                    .toString();
+            next = next.withPrimary(
+                            candidate, instance, current.requiredAcks(), floor, new Phase.Promoting(targetPosition))
+                    .withWriterHistory(current.history().writerHistory().withCandidate(writerId, diverged));
             // The new primary has no list yet. Under this epoch it can't go on without masters until the log says that
             // it has.
-            next = next.withAcknowledgers(next.acknowledgersAtFirst())
+            next = next.withRequiredAcks(next.initialAcks())
                     .withPeers(new TreeSet<>())
-                    .withSwitches(next.switches().chosen(candidate));
+                    .withPendingHooks(next.pendingHooks().withCandidate(candidate));
             TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("candidate", candidate);
-            details.put("writer", writer);
-            details.put("up_to", upTo);
+            details.put("writer", writerId);
+            details.put("up_to", targetPosition);
             details.put("proof", proof);
             return state.with(
                     next,
@@ -364,7 +374,7 @@ public final class SwitchEntries {
                             index,
                             this,
                             epoch,
-                            SwitchStep.CANDIDATE_CHOSEN.word(),
+                            SwitchStep.CANDIDATE_CHOSEN.kind(),
                             "arbiter",
                             candidate + ": " + proof,
                             details));
@@ -374,60 +384,54 @@ public final class SwitchEntries {
     /**
      * The new primary has opened writes.
      *
-     * @param times durations of the phases as the leader saw them, names ending in {@code _micros}
-     * @param wallMillis when the leader learned that the primary is writable; the end of the {@link WriteOutage}
+     * @param durations durations of the phases as the leader saw them, names ending in {@code _micros}
+     * @param timestampMillis when the leader learned that the primary is writable; the end of the {@link WriteOutage}
      */
-    @Entry.Kind("switch-completed")
-    public record SwitchCompleted(String group, long epoch, SortedMap<String, String> times, long wallMillis)
+    @LogEntry.Kind("switch-completed")
+    public record SwitchCompleted(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
             implements AtEpoch {
         /** Copies the times. */
         public SwitchCompleted {
-            times = Collections.unmodifiableSortedMap(new TreeMap<>(times));
+            durations = Collections.unmodifiableSortedMap(new TreeMap<>(durations));
         }
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            if (present == null || present.epoch() != epoch || !(present.phase() instanceof Phase.Promoting)) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Promoting)) {
                 return state;
             }
-            String sentence = present.primary() + " takes writes";
-            TreeMap<String, String> details = new TreeMap<>(times);
-            WriteOutage outage = present.switches().outage();
+            String message = current.primary() + " takes writes";
+            TreeMap<String, String> details = new TreeMap<>(durations);
+            WriteOutage outage = current.pendingHooks().outage();
             if (outage != null) {
                 details.putAll(outage.details());
             }
             return state.with(
-                    present.withPhase(new Phase.Steady())
-                            .openedBy(present.primary())
-                            .withSwitches(present.switches()
-                                    .ended(new Switches.End(index, true, sentence))
+                    current.withPhase(new Phase.Steady())
+                            .withActiveWriter(current.primary())
+                            .withPendingHooks(current.pendingHooks()
+                                    .withEnded(new PendingHooks.End(index, true, message))
                                     .withOutage(null)),
-                    event(index, this, epoch, SwitchStep.SWITCH_COMPLETED.word(), "arbiter", sentence, details));
+                    event(index, this, epoch, SwitchStep.SWITCH_COMPLETED.kind(), "arbiter", message, details));
         }
     }
 
     /** A planned switch is given up; the primary opens again, under the new epoch. */
-    @Entry.Kind("switch-abandoned")
-    public record SwitchAbandoned(String group, long epoch, String cause, long wallMillis) implements AtEpoch {
+    @LogEntry.Kind("switch-abandoned")
+    public record SwitchAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            Group present = state.group(group);
-            if (present == null || present.epoch() != epoch || !(present.phase() instanceof Phase.Draining)) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Draining)) {
                 return state;
             }
-            String sentence = givenUp(present, cause);
+            String message = abortMessage(current, cause);
             return state.with(
-                    present.withPhase(new Phase.Promoting(""))
-                            .withSwitches(present.switches().ended(new Switches.End(index, false, sentence))),
-                    event(
-                            index,
-                            this,
-                            epoch,
-                            SwitchStep.SWITCH_ABANDONED.word(),
-                            "arbiter",
-                            sentence,
-                            new TreeMap<>()));
+                    current.withPhase(new Phase.Promoting(""))
+                            .withPendingHooks(
+                                    current.pendingHooks().withEnded(new PendingHooks.End(index, false, message))),
+                    event(index, this, epoch, SwitchStep.SWITCH_ABANDONED.kind(), "arbiter", message, new TreeMap<>()));
         }
     }
 

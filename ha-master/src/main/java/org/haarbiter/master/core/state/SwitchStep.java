@@ -12,17 +12,17 @@ public enum SwitchStep {
     SWITCH_ABANDONED,
     NAMES_PUBLISHED;
 
-    private final String word = name().toLowerCase(Locale.ROOT).replace('_', '-');
+    private final String kind = name().toLowerCase(Locale.ROOT).replace('_', '-');
 
     /** The step's {@link AuditEvent#kind}. */
-    public String word() {
-        return word;
+    public String kind() {
+        return kind;
     }
 
     /** The step that a line tells of; null for any other line. */
     public static @Nullable SwitchStep of(AuditEvent event) {
         for (SwitchStep step : values()) {
-            if (step.word.equals(event.kind())) {
+            if (step.kind.equals(event.kind())) {
                 return step;
             }
         }

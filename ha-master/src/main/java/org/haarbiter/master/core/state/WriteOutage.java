@@ -9,23 +9,26 @@ import org.jspecify.annotations.Nullable;
  * The time for which a group serves no writes because of a switch. It is part of the group's state from the start of the switch until
  * a primary is writable, so it survives a leader change and a restart. A switch that supersedes another continues its outage.
  *
- * @param planned true for the write pause of a switchover
+ * @param switchover true for the write pause of a switchover
  * @param drill true if a drill caused the outage
  * @param detection the part before the first switch began; {@link Detection#NONE} if planned
  * @param switchedAtMillis when the first switch began, by the wall clock of the leader at that time
  */
-public record WriteOutage(boolean planned, boolean drill, Detection detection, long switchedAtMillis) {
-    private static final String PLANNED = "outage_planned";
+public record WriteOutage(boolean switchover, boolean drill, Detection detection, long switchedAtMillis) {
+    private static final String SWITCHOVER = "outage_planned";
     private static final String DRILL = "drill";
     private static final String DETECTION = "outage_detection_millis";
     private static final String LOWER_BOUND = "outage_lower_bound";
     private static final String SWITCHED_AT = "outage_switched_at_millis";
 
     /** The outage once another switch begins. If a switchover turns into a failover, its pause so far counts as detection. */
-    WriteOutage continuedAt(long wallMillis) {
-        return planned
+    WriteOutage continuedAt(long timestampMillis) {
+        return switchover
                 ? new WriteOutage(
-                        false, drill, new Detection(failoverMillis(wallMillis), isLowerBound(wallMillis)), wallMillis)
+                        false,
+                        drill,
+                        new Detection(failoverMillis(timestampMillis), isLowerBound(timestampMillis)),
+                        timestampMillis)
                 : this;
     }
 
@@ -55,7 +58,7 @@ public record WriteOutage(boolean planned, boolean drill, Detection detection, l
     /** This outage as details of an audit event; {@link #of} reads them. */
     public SortedMap<String, String> details() {
         TreeMap<String, String> details = new TreeMap<>();
-        details.put(PLANNED, Boolean.toString(planned));
+        details.put(SWITCHOVER, Boolean.toString(switchover));
         details.put(DRILL, Boolean.toString(drill));
         details.put(DETECTION, Long.toString(detection.millis()));
         details.put(LOWER_BOUND, Boolean.toString(detection.lowerBound()));
@@ -71,7 +74,7 @@ public record WriteOutage(boolean planned, boolean drill, Detection detection, l
         return detection == null || switchedAt == null
                 ? null
                 : new WriteOutage(
-                        Boolean.parseBoolean(details.get(PLANNED)),
+                        Boolean.parseBoolean(details.get(SWITCHOVER)),
                         Boolean.parseBoolean(details.get(DRILL)),
                         new Detection(Long.parseLong(detection), Boolean.parseBoolean(details.get(LOWER_BOUND))),
                         Long.parseLong(switchedAt));

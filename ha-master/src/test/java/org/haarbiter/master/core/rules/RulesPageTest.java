@@ -1,13 +1,13 @@
 package org.haarbiter.master.core.rules;
 
 import java.io.IOException;
-import org.haarbiter.docs.PrintedPage;
+import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
 
 /** The page of rules is printed from the table. */
 class RulesPageTest {
     @Test
-    void thePageSaysWhatTheTableSays() throws IOException {
+    void rulesPageMatchesRuleTable() throws IOException {
         StringBuilder page = new StringBuilder("""
                 # The rules
 
@@ -21,9 +21,9 @@ class RulesPageTest {
             page.append("| `")
                     .append(rule)
                     .append("` | ")
-                    .append(rule.sentence())
+                    .append(rule.description())
                     .append(" |\n");
         }
-        new PrintedPage("rules.md").check(page.toString());
+        new GeneratedPage("rules.md").check(page.toString());
     }
 }

@@ -6,244 +6,260 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.master.core.state.CheckedEndpoint.Order;
-import org.haarbiter.words.Problem;
-import org.haarbiter.words.ProblemCode;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.core.state.CheckedEndpoint.OverrideMode;
 import org.junit.jupiter.api.Test;
 
 class EndpointGroupTest {
-    private static final SortedMap<String, List<String>> NOWHERE = new TreeMap<>();
+    private static final SortedMap<String, List<String>> NO_REGIONS = new TreeMap<>();
     private static final SortedMap<String, List<String>> REGIONS =
             new TreeMap<>(Map.of("north", List.of("n1", "s1"), "south", List.of("s1", "n1")));
 
-    private static EndpointsOfTests abc() {
-        return new EndpointsOfTests().with("a").with("b").with("c");
+    private static EndpointGroupFixture threeEndpoints() {
+        return new EndpointGroupFixture().with("a").with("b").with("c");
     }
 
-    private static List<String> everybodyIsSentTo(EndpointGroup group) {
-        return group.addresses(NOWHERE).getOrDefault("", List.of());
+    private static List<String> defaultAddresses(EndpointGroup group) {
+        return group.addresses(NO_REGIONS).getOrDefault("", List.of());
     }
 
     // Who is served
 
     @Test
-    void inANewGroupEverybodyServesUntilSomebodyHasLooked() {
-        assertThat(abc().set().served()).containsExactly("a", "b", "c");
-        assertThat(abc().set().keptForWantOfBetter()).isEmpty();
+    void newGroupServesAllEndpointsUntilChecked() {
+        assertThat(threeEndpoints().build().served()).containsExactly("a", "b", "c");
+        assertThat(threeEndpoints().build().servedAsLastResort()).isEmpty();
     }
 
     @Test
-    void onlyTheHealthyAreServed() {
-        assertThat(abc().found("a", "c").served()).containsExactly("a", "c");
-        assertThat(everybodyIsSentTo(abc().found("a", "c"))).containsExactly("10.0.0.1", "10.0.0.3");
+    void servesOnlyHealthyEndpoints() {
+        assertThat(threeEndpoints().withHealthy("a", "c").served()).containsExactly("a", "c");
+        assertThat(defaultAddresses(threeEndpoints().withHealthy("a", "c"))).containsExactly("10.0.0.1", "10.0.0.3");
     }
 
     @Test
-    void oneThatNobodyHasLookedAtYetGoesOnBesideOneThatIsHealthy() {
-        EndpointGroup group = abc().set().judged(new TreeMap<>(Map.of("a", new EndpointGroup.Judgement(true, ""))), 1);
+    void uncheckedEndpointStaysServedBesideHealthyOne() {
+        EndpointGroup group = threeEndpoints()
+                .build()
+                .withVerdicts(new TreeMap<>(Map.of("a", new EndpointGroup.HealthVerdict(true, ""))), 1);
         assertThat(group.served()).containsExactly("a", "b", "c");
     }
 
     @Test
-    void whereAllFailAtOnceAllStay() {
-        EndpointGroup group = abc().found();
+    void allEndpointsStayWhenAllFailAtOnce() {
+        EndpointGroup group = threeEndpoints().withHealthy();
         assertThat(group.served()).containsExactly("a", "b", "c");
-        assertThat(group.keptForWantOfBetter()).containsExactly("a", "b", "c");
+        assertThat(group.servedAsLastResort()).containsExactly("a", "b", "c");
     }
 
     @Test
-    void whereOneAfterTheOtherFailsTheLastOneStaysUntilAnotherIsBack() {
-        EndpointGroup last = EndpointsOfTests.found(EndpointsOfTests.found(abc().found("a", "b"), "b"));
-        assertThat(last.served()).containsExactly("b");
-        assertThat(EndpointsOfTests.found(last, "c").served()).containsExactly("c");
+    void lastFailedEndpointStaysUntilAnotherRecovers() {
+        EndpointGroup lastServed = EndpointGroupFixture.withHealthy(
+                EndpointGroupFixture.withHealthy(threeEndpoints().withHealthy("a", "b"), "b"));
+        assertThat(lastServed.served()).containsExactly("b");
+        assertThat(EndpointGroupFixture.withHealthy(lastServed, "c").served()).containsExactly("c");
     }
 
     @Test
-    void belowMinHealthyNobodyIsTakenOutAndWhoeverIsHealthyIsAdded() {
-        EndpointGroup two = abc().minHealthy(2).found("a", "b");
-        assertThat(two.served()).containsExactly("a", "b");
-        EndpointGroup one = EndpointsOfTests.found(two, "a");
-        assertThat(one.served()).containsExactly("a", "b");
-        assertThat(one.keptForWantOfBetter()).containsExactly("b");
-        EndpointGroup other = EndpointsOfTests.found(one, "c");
-        assertThat(other.served()).containsExactly("a", "b", "c");
-        assertThat(EndpointsOfTests.found(other, "b", "c").served()).containsExactly("b", "c");
+    void belowMinHealthyEndpointsAreOnlyAdded() {
+        EndpointGroup twoHealthy = threeEndpoints().minHealthy(2).withHealthy("a", "b");
+        assertThat(twoHealthy.served()).containsExactly("a", "b");
+        EndpointGroup oneHealthy = EndpointGroupFixture.withHealthy(twoHealthy, "a");
+        assertThat(oneHealthy.served()).containsExactly("a", "b");
+        assertThat(oneHealthy.servedAsLastResort()).containsExactly("b");
+        EndpointGroup otherHealthy = EndpointGroupFixture.withHealthy(oneHealthy, "c");
+        assertThat(otherHealthy.served()).containsExactly("a", "b", "c");
+        assertThat(EndpointGroupFixture.withHealthy(otherHealthy, "b", "c").served())
+                .containsExactly("b", "c");
     }
 
     @Test
-    void oneThatJoinsOrMovesWaitsUntilItWasFoundHealthy() {
-        EndpointGroup before = new EndpointsOfTests().with("a").with("b").found("a", "b");
-        EndpointGroup joined = abc().wanted("web").after(before, 7, 7);
+    void newOrMovedEndpointWaitsUntilHealthy() {
+        EndpointGroup before = new EndpointGroupFixture().with("a").with("b").withHealthy("a", "b");
+        EndpointGroup joined = threeEndpoints().desired("web").mergedWith(before, 7, 7);
         assertThat(joined.served()).containsExactly("a", "b");
-        assertThat(EndpointsOfTests.found(joined, "a", "b", "c").served()).containsExactly("a", "b", "c");
+        assertThat(EndpointGroupFixture.withHealthy(joined, "a", "b", "c").served())
+                .containsExactly("a", "b", "c");
 
-        EndpointGroup moved =
-                new EndpointsOfTests().with("b").with("a").wanted("web").after(before, 8, 8);
+        EndpointGroup swapped =
+                new EndpointGroupFixture().with("b").with("a").desired("web").mergedWith(before, 8, 8);
         // Both have each other's address now. Nobody was looked at there: better those than nobody.
-        assertThat(moved.endpoints().values())
-                .allSatisfy(each -> assertThat(each.state().health()).isEqualTo(CheckedEndpoint.Health.UNCHECKED));
-        assertThat(moved.served()).containsExactly("a", "b");
+        assertThat(swapped.endpoints().values())
+                .allSatisfy(
+                        endpoint -> assertThat(endpoint.state().health()).isEqualTo(CheckedEndpoint.Health.UNCHECKED));
+        assertThat(swapped.served()).containsExactly("a", "b");
     }
 
     @Test
-    void whatIsKnownStaysWhereOnlyTheWeightsChange() {
-        EndpointGroup before = abc().found("a", "c");
-        EndpointGroup after = new EndpointsOfTests()
+    void weightChangeKeepsHealthState() {
+        EndpointGroup before = threeEndpoints().withHealthy("a", "c");
+        EndpointGroup after = new EndpointGroupFixture()
                 .with("a", "", 5, 0, 0)
                 .with("b")
                 .with("c")
-                .wanted("web")
-                .after(before, 7, 7);
+                .desired("web")
+                .mergedWith(before, 7, 7);
         assertThat(after.served()).containsExactly("a", "c");
         assertThat(after.setIndex()).isEqualTo(7);
-        assertThat(after.namedAs(before)).isFalse();
+        assertThat(after.hasSameDnsAs(before)).isFalse();
     }
 
     @Test
-    void anotherCheckTellsNothingYetAndMovesNobody() {
-        EndpointGroup before = abc().found("a", "c");
-        EndpointGroup wanted = abc().wanted("web");
+    void changingCheckKeepsServedEndpoints() {
+        EndpointGroup before = threeEndpoints().withHealthy("a", "c");
+        EndpointGroup desired = threeEndpoints().desired("web");
         EndpointGroup after = new EndpointGroup(
                         "web",
                         5,
-                        wanted.mode(),
+                        desired.mode(),
                         1,
                         new EndpointCheck(EndpointCheck.Kind.TCP, 80, "", "", 0, "", false, 1_000, 500, 2, 3),
-                        wanted.loads(),
+                        desired.loads(),
                         0,
                         0,
-                        wanted.endpoints())
-                .after(before, 7, 7);
+                        desired.endpoints())
+                .mergedWith(before, 7, 7);
         assertThat(after.served()).containsExactly("a", "c");
-        assertThat(EndpointsOfTests.found(after, "b").served()).containsExactly("b");
+        assertThat(EndpointGroupFixture.withHealthy(after, "b").served()).containsExactly("b");
     }
 
     // By hand
 
     @Test
-    void whoeverIsDrainedLeavesHoweverItIsAndComesBackAsItIs() {
-        EndpointGroup drained = abc().found("a", "b").ordered("a", EndpointsOfTests.order(Order.DRAINED));
+    void drainedEndpointIsExcludedUntilUndrained() {
+        EndpointGroup drained = threeEndpoints()
+                .withHealthy("a", "b")
+                .withOverride("a", EndpointGroupFixture.override(OverrideMode.DRAINED));
         assertThat(drained.served()).containsExactly("b");
-        assertThat(EndpointsOfTests.found(drained, "a", "b", "c").served()).containsExactly("b", "c");
-        assertThat(drained.ordered("a", null).served()).containsExactly("a", "b");
+        assertThat(EndpointGroupFixture.withHealthy(drained, "a", "b", "c").served())
+                .containsExactly("b", "c");
+        assertThat(drained.withOverride("a", null).served()).containsExactly("a", "b");
     }
 
     @Test
-    void whoeverIsHeldStaysWhateverTheChecksFind() {
-        EndpointGroup held = abc().found("a", "b")
-                .ordered("a", EndpointsOfTests.order(Order.HELD_IN))
-                .ordered("b", EndpointsOfTests.order(Order.HELD_OUT));
-        assertThat(EndpointsOfTests.found(held, "b").served()).containsExactly("a");
-        assertThat(EndpointsOfTests.found(held, "b", "c").served()).containsExactly("a", "c");
+    void overrideTakesPrecedenceOverChecks() {
+        EndpointGroup overridden = threeEndpoints()
+                .withHealthy("a", "b")
+                .withOverride("a", EndpointGroupFixture.override(OverrideMode.HELD_IN))
+                .withOverride("b", EndpointGroupFixture.override(OverrideMode.HELD_OUT));
+        assertThat(EndpointGroupFixture.withHealthy(overridden, "b").served()).containsExactly("a");
+        assertThat(EndpointGroupFixture.withHealthy(overridden, "b", "c").served())
+                .containsExactly("a", "c");
         // Nobody is fit but the one that is held in.
-        assertThat(EndpointsOfTests.found(held).served()).containsExactly("a");
-        assertThat(EndpointsOfTests.found(held, "b").ordered("a", null).served())
+        assertThat(EndpointGroupFixture.withHealthy(overridden).served()).containsExactly("a");
+        assertThat(EndpointGroupFixture.withHealthy(overridden, "b")
+                        .withOverride("a", null)
+                        .served())
                 .as("too few are fit, so whoever served stays")
                 .containsExactly("a");
     }
 
     @Test
-    void theLastOneThatIsHealthyCantBeTakenOutByHand() {
-        EndpointGroup group = abc().found("a");
-        assertThat(group.orderProblem("a", EndpointsOfTests.order(Order.DRAINED)))
+    void lastHealthyEndpointCannotBeExcluded() {
+        EndpointGroup group = threeEndpoints().withHealthy("a");
+        assertThat(group.overrideProblem("a", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .contains("no other endpoint of 'web' is healthy")
                 .contains("hactl endpoint hold web b --in --reason ...");
-        assertThat(group.orderProblem("b", EndpointsOfTests.order(Order.DRAINED)))
+        assertThat(group.overrideProblem("b", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .isNull();
-        assertThat(group.ordered("b", EndpointsOfTests.order(Order.HELD_IN))
-                        .orderProblem("a", EndpointsOfTests.order(Order.HELD_OUT)))
+        assertThat(group.withOverride("b", EndpointGroupFixture.override(OverrideMode.HELD_IN))
+                        .overrideProblem("a", EndpointGroupFixture.override(OverrideMode.HELD_OUT)))
                 .isNull();
-        assertThat(group.orderProblem("d", EndpointsOfTests.order(Order.DRAINED)))
+        assertThat(group.overrideProblem("d", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .isEqualTo("no endpoint 'd' in 'web' (known: a, b, c)");
     }
 
     @Test
-    void whereTheServedOneIsRemovedTheOthersStandInHoweverTheyAre() {
-        EndpointGroup group = abc().found("a");
-        EndpointGroup after = new EndpointsOfTests()
+    void servesAllRemainingWhenLastServedEndpointIsRemoved() {
+        EndpointGroup group = threeEndpoints().withHealthy("a");
+        EndpointGroup after = new EndpointGroupFixture()
                 .with("x")
                 .with("b")
                 .with("c")
-                .wanted("web")
-                .after(group, 7, 7);
+                .desired("web")
+                .mergedWith(group, 7, 7);
         assertThat(after.served()).containsExactly("b", "c", "x");
     }
 
     @Test
-    void aGroupOfWhichAllAreDrainedCantBeSet() {
-        EndpointGroup before = abc().found("a", "b", "c").ordered("c", EndpointsOfTests.order(Order.DRAINED));
-        EndpointGroup wanted = abc().wanted("web");
-        TreeMap<String, CheckedEndpoint> onlyC = new TreeMap<>(wanted.endpoints());
+    void rejectsGroupWithAllEndpointsDrained() {
+        EndpointGroup before = threeEndpoints()
+                .withHealthy("a", "b", "c")
+                .withOverride("c", EndpointGroupFixture.override(OverrideMode.DRAINED));
+        EndpointGroup desired = threeEndpoints().desired("web");
+        TreeMap<String, CheckedEndpoint> onlyC = new TreeMap<>(desired.endpoints());
         onlyC.keySet().retainAll(List.of("c"));
         EndpointGroup after = new EndpointGroup(
-                        "web", 5, EndpointGroup.Mode.ALL, 1, EndpointsOfTests.CHECK, new TreeMap<>(), 0, 0, onlyC)
-                .after(before, 7, 7);
+                        "web", 5, EndpointGroup.Mode.ALL, 1, EndpointGroupFixture.CHECK, new TreeMap<>(), 0, 0, onlyC)
+                .mergedWith(before, 7, 7);
         assertThat(after.problem()).contains("one at least must not be drained or held out");
     }
 
     // What the name holds
 
     @Test
-    void ofAGroupThatPrefersTheNameHoldsTheBestOrder() {
-        EndpointsOfTests three = new EndpointsOfTests()
-                .first()
+    void firstModeResolvesToLowestOrder() {
+        EndpointGroupFixture fixture = new EndpointGroupFixture()
+                .firstMode()
                 .with("a", "", 1, 1, 0)
                 .with("b", "", 1, 2, 0)
                 .with("c", "", 1, 2, 0);
-        assertThat(everybodyIsSentTo(three.found("a", "b", "c"))).containsExactly("10.0.0.1");
-        assertThat(everybodyIsSentTo(three.found("b", "c"))).containsExactly("10.0.0.2", "10.0.0.3");
+        assertThat(defaultAddresses(fixture.withHealthy("a", "b", "c"))).containsExactly("10.0.0.1");
+        assertThat(defaultAddresses(fixture.withHealthy("b", "c"))).containsExactly("10.0.0.2", "10.0.0.3");
     }
 
     @Test
-    void clientsGoToTheirNearestSiteAndToTheNextWhereItIsDown() {
-        EndpointsOfTests two =
-                new EndpointsOfTests().with("n-a", "n1").with("n-b", "n1").with("s-a", "s1");
-        assertThat(two.found("n-a", "n-b", "s-a").addresses(REGIONS))
+    void clientsUseNearestHealthySite() {
+        EndpointGroupFixture fixture =
+                new EndpointGroupFixture().with("n-a", "n1").with("n-b", "n1").with("s-a", "s1");
+        assertThat(fixture.withHealthy("n-a", "n-b", "s-a").addresses(REGIONS))
                 .isEqualTo(Map.of(
                         "", List.of("10.0.0.1", "10.0.0.2", "10.0.0.3"),
                         "north", List.of("10.0.0.1", "10.0.0.2"),
                         "south", List.of("10.0.0.3")));
-        assertThat(two.found("n-a", "s-a").addresses(REGIONS)).containsEntry("north", List.of("10.0.0.1"));
-        assertThat(two.found("s-a").addresses(REGIONS)).containsEntry("north", List.of("10.0.0.3"));
-        assertThat(two.found().addresses(REGIONS).values()).noneMatch(List::isEmpty);
+        assertThat(fixture.withHealthy("n-a", "s-a").addresses(REGIONS)).containsEntry("north", List.of("10.0.0.1"));
+        assertThat(fixture.withHealthy("s-a").addresses(REGIONS)).containsEntry("north", List.of("10.0.0.3"));
+        assertThat(fixture.withHealthy().addresses(REGIONS).values()).noneMatch(List::isEmpty);
     }
 
     @Test
-    void aSiteThatNoRegionNamesIsTheLastResort() {
-        EndpointsOfTests two = new EndpointsOfTests().with("n-a", "n1").with("far", "overseas");
-        assertThat(two.found("n-a", "far").addresses(REGIONS)).containsEntry("south", List.of("10.0.0.1"));
-        assertThat(two.found("far").addresses(REGIONS)).containsEntry("south", List.of("10.0.0.2"));
+    void siteOutsideAllRegionsIsLastResort() {
+        EndpointGroupFixture fixture =
+                new EndpointGroupFixture().with("n-a", "n1").with("far", "overseas");
+        assertThat(fixture.withHealthy("n-a", "far").addresses(REGIONS)).containsEntry("south", List.of("10.0.0.1"));
+        assertThat(fixture.withHealthy("far").addresses(REGIONS)).containsEntry("south", List.of("10.0.0.2"));
     }
 
     @Test
-    void whatTheNearestSiteCantHoldGoesToTheNext() {
-        EndpointsOfTests two = new EndpointsOfTests()
+    void excessLoadOverflowsToNextSite() {
+        EndpointGroupFixture fixture = new EndpointGroupFixture()
                 .load("north", 600)
                 .load("south", 300)
                 .with("n-a", "n1", 1, 0, 400)
                 .with("n-b", "n1", 1, 0, 400)
                 .with("s-a", "s1", 1, 0, 500);
-        EndpointShares well = EndpointShares.of(two.found("n-a", "n-b", "s-a"), REGIONS);
-        assertThat(well.limits()).isEmpty();
-        assertThat(well.perMille().get("north")).isEqualTo(Map.of("n-a", 500, "n-b", 500));
+        EndpointWeights healthy = EndpointWeights.of(fixture.withHealthy("n-a", "n-b", "s-a"), REGIONS);
+        assertThat(healthy.capacityProblems()).isEmpty();
+        assertThat(healthy.perMille().get("north")).isEqualTo(Map.of("n-a", 500, "n-b", 500));
 
         // One of two is left in the north: it holds 400 of 600, and the south has room for 200 beside its own 300.
-        EndpointShares lost = EndpointShares.of(two.found("n-a", "s-a"), REGIONS);
-        assertThat(lost.perMille().get("north")).isEqualTo(Map.of("n-a", 666, "s-a", 333));
-        assertThat(lost.perMille().get("south")).isEqualTo(Map.of("s-a", 1000));
-        assertThat(lost.limits())
+        EndpointWeights degraded = EndpointWeights.of(fixture.withHealthy("n-a", "s-a"), REGIONS);
+        assertThat(degraded.perMille().get("north")).isEqualTo(Map.of("n-a", 666, "s-a", 333));
+        assertThat(degraded.perMille().get("south")).isEqualTo(Map.of("s-a", 1000));
+        assertThat(degraded.capacityProblems())
                 .singleElement()
                 .returns(ProblemCode.ENDPOINT_CAPACITY_EXCEEDED, Problem::code)
                 .asString()
                 .contains("region north send 600, more than n-a can hold: the rest goes to s-a");
-        assertThat(two.found("n-a", "s-a").addresses(REGIONS))
+        assertThat(fixture.withHealthy("n-a", "s-a").addresses(REGIONS))
                 .containsEntry("north", List.of("10.0.0.1", "10.0.0.3"))
                 .containsEntry("south", List.of("10.0.0.3"));
 
         // The north is lost: its 600 don't fit where 300 of 500 are taken, whichever region is asked about first.
-        EndpointShares site = EndpointShares.of(two.found("s-a"), REGIONS);
-        assertThat(site.perMille().get("north")).isEqualTo(Map.of("s-a", 1000));
-        assertThat(site.limits())
+        EndpointWeights siteLost = EndpointWeights.of(fixture.withHealthy("s-a"), REGIONS);
+        assertThat(siteLost.perMille().get("north")).isEqualTo(Map.of("s-a", 1000));
+        assertThat(siteLost.capacityProblems())
                 .singleElement()
                 .returns(ProblemCode.ENDPOINT_CAPACITY_EXCEEDED, Problem::code)
                 .asString()
@@ -251,82 +267,91 @@ class EndpointGroupTest {
     }
 
     @Test
-    void aRegionHasItsNearestSiteBeforeOthersOverflowThere() {
-        EndpointsOfTests two = new EndpointsOfTests()
+    void localTrafficTakesPrecedenceOverOverflow() {
+        EndpointGroupFixture fixture = new EndpointGroupFixture()
                 .load("north", 1_000)
                 .load("south", 500)
                 .with("n-a", "n1", 1, 0, 600)
                 .with("s-a", "s1", 1, 0, 500);
-        EndpointShares shares = EndpointShares.of(two.found("n-a", "s-a"), REGIONS);
+        EndpointWeights shares = EndpointWeights.of(fixture.withHealthy("n-a", "s-a"), REGIONS);
         assertThat(shares.perMille().get("south")).isEqualTo(Map.of("s-a", 1000));
-        assertThat(shares.limits())
+        assertThat(shares.capacityProblems())
                 .extracting(Problem::message)
-                .anyMatch(limit -> limit.contains("region north")
-                        && limit.contains("and 400 more than all that are served can hold"));
-        assertThat(shares.limits()).extracting(Problem::message).noneMatch(limit -> limit.contains("region south"));
+                .anyMatch(message -> message.contains("region north")
+                        && message.contains("and 400 more than all that are served can hold"));
+        assertThat(shares.capacityProblems())
+                .extracting(Problem::message)
+                .noneMatch(message -> message.contains("region south"));
     }
 
     @Test
-    void withoutRegionsAPreferredEndpointThatCantHoldAllSharesWithTheNextOrder() {
-        EndpointsOfTests two = new EndpointsOfTests()
-                .first()
+    void excessLoadOverflowsToNextOrderWithoutRegions() {
+        EndpointGroupFixture fixture = new EndpointGroupFixture()
+                .firstMode()
                 .load("", 1_000)
                 .with("a", "", 1, 1, 800)
                 .with("b", "", 1, 2, 800)
                 .with("c", "", 1, 3, 800);
-        EndpointShares shares = EndpointShares.of(two.found("a", "b", "c"), NOWHERE);
+        EndpointWeights shares = EndpointWeights.of(fixture.withHealthy("a", "b", "c"), NO_REGIONS);
         assertThat(shares.perMille().get("")).isEqualTo(Map.of("a", 800, "b", 200));
     }
 
     @Test
-    void trafficIsSharedByWeightAsFarAsCapacitiesLet() {
-        EndpointsOfTests three = new EndpointsOfTests()
+    void trafficIsSharedByWeightUpToCapacity() {
+        EndpointGroupFixture fixture = new EndpointGroupFixture()
                 .load("", 1_000)
                 .with("a", "", 8, 0, 500)
                 .with("b", "", 1, 0, 0)
                 .with("c", "", 1, 0, 0);
-        EndpointShares shares = EndpointShares.of(three.found("a", "b", "c"), NOWHERE);
+        EndpointWeights shares = EndpointWeights.of(fixture.withHealthy("a", "b", "c"), NO_REGIONS);
         assertThat(shares.perMille().get("")).isEqualTo(Map.of("a", 500, "b", 250, "c", 250));
-        assertThat(shares.limits()).isEmpty();
-        assertThat(shares.ofAll(three.set().loads())).isEqualTo(Map.of("a", 500, "b", 250, "c", 250));
+        assertThat(shares.capacityProblems()).isEmpty();
+        assertThat(shares.overallShares(fixture.build().loads())).isEqualTo(Map.of("a", 500, "b", 250, "c", 250));
     }
 
     @Test
-    void aTinyLoadReachesEveryEndpointWithTheMostDifferentWeights() {
-        EndpointsOfTests many = new EndpointsOfTests().load("", 1).with("small", "", 1, 0, 1);
-        for (int i = 1; i < EndpointGroup.MOST_ENDPOINTS; i++) {
-            many.with("big-" + i, "", CheckedEndpoint.MOST_WEIGHT, 0, CheckedEndpoint.MOST_CAPACITY);
+    void tinyLoadReachesEveryEndpointDespiteExtremeWeights() {
+        EndpointGroupFixture fixture = new EndpointGroupFixture().load("", 1).with("small", "", 1, 0, 1);
+        for (int i = 1; i < EndpointGroup.MAX_ENDPOINTS; i++) {
+            fixture.with("big-" + i, "", CheckedEndpoint.MAX_WEIGHT, 0, CheckedEndpoint.MAX_CAPACITY);
         }
-        assertThat(everybodyIsSentTo(many.set())).hasSize(EndpointGroup.MOST_ENDPOINTS);
-        EndpointsOfTests loaded = new EndpointsOfTests()
-                .load("", CheckedEndpoint.MOST_CAPACITY)
-                .with("a", "", CheckedEndpoint.MOST_WEIGHT, 0, CheckedEndpoint.MOST_CAPACITY)
-                .with("b", "", CheckedEndpoint.MOST_WEIGHT, 0, CheckedEndpoint.MOST_CAPACITY);
-        assertThat(EndpointShares.of(loaded.set(), NOWHERE).perMille().get("")).isEqualTo(Map.of("a", 500, "b", 500));
+        assertThat(defaultAddresses(fixture.build())).hasSize(EndpointGroup.MAX_ENDPOINTS);
+        EndpointGroupFixture loaded = new EndpointGroupFixture()
+                .load("", CheckedEndpoint.MAX_CAPACITY)
+                .with("a", "", CheckedEndpoint.MAX_WEIGHT, 0, CheckedEndpoint.MAX_CAPACITY)
+                .with("b", "", CheckedEndpoint.MAX_WEIGHT, 0, CheckedEndpoint.MAX_CAPACITY);
+        assertThat(EndpointWeights.of(loaded.build(), NO_REGIONS).perMille().get(""))
+                .isEqualTo(Map.of("a", 500, "b", 500));
     }
 
     // What can't be set
 
     @Test
-    void whatCantBeIsRefusedWithTheSettingAndItsValue() {
-        assertThat(new EndpointsOfTests().wanted("web").problem()).isEqualTo("endpoints: 0 (must be 1 to 64)");
-        assertThat(abc().minHealthy(4).set().problem())
+    void invalidGroupIsRejectedWithSettingAndValue() {
+        assertThat(new EndpointGroupFixture().desired("web").problem()).isEqualTo("endpoints: 0 (must be 1 to 64)");
+        assertThat(threeEndpoints().minHealthy(4).build().problem())
                 .isEqualTo("min-healthy: 4 (must be 0 to 3, as many as there are)");
-        assertThat(abc().with("d", "", 0, 0, 0).set().problem()).isEqualTo("endpoint d: weight: 0 (must be 1 to 1000)");
-        assertThat(abc().load("north", 5).set().problem()).contains("need the capacity of an endpoint");
-        assertThat(abc().with("d", "", 1, 0, 5).load("north", -5).set().problem())
+        assertThat(threeEndpoints().with("d", "", 0, 0, 0).build().problem())
+                .isEqualTo("endpoint d: weight: 0 (must be 1 to 1000)");
+        assertThat(threeEndpoints().load("north", 5).build().problem()).contains("need the capacity of an endpoint");
+        assertThat(threeEndpoints()
+                        .with("d", "", 1, 0, 5)
+                        .load("north", -5)
+                        .build()
+                        .problem())
                 .isEqualTo("load of region north: -5 (must be 1 to 1000000000)");
-        assertThat(abc().set().problem()).isNull();
-        EndpointGroup twins = abc().set();
-        TreeMap<String, CheckedEndpoint> same = new TreeMap<>(twins.endpoints());
-        same.replace("b", java.util.Objects.requireNonNull(same.get("a")));
-        assertThat(new EndpointGroup("web", 5, twins.mode(), 1, twins.check(), twins.loads(), 0, 0, same).problem())
+        assertThat(threeEndpoints().build().problem()).isNull();
+        EndpointGroup group = threeEndpoints().build();
+        TreeMap<String, CheckedEndpoint> duplicates = new TreeMap<>(group.endpoints());
+        duplicates.replace("b", java.util.Objects.requireNonNull(duplicates.get("a")));
+        assertThat(new EndpointGroup("web", 5, group.mode(), 1, group.check(), group.loads(), 0, 0, duplicates)
+                        .problem())
                 .isEqualTo("endpoint b: address: 10.0.0.1 (is that of a already)");
     }
 
     @Test
-    void aCheckThatMakesNoSenseIsRefused() {
-        assertThat(EndpointsOfTests.CHECK.problem()).isNull();
+    void invalidCheckIsRejected() {
+        assertThat(EndpointGroupFixture.CHECK.problem()).isNull();
         assertThat(check(EndpointCheck.Kind.HTTP, "/up", "", 200, "ok", false, 500)
                         .problem())
                 .isNull();
@@ -355,8 +380,8 @@ class EndpointGroupTest {
             String host,
             int status,
             String body,
-            boolean trusted,
+            boolean verifyCertificate,
             int timeoutMillis) {
-        return new EndpointCheck(kind, 443, path, host, status, body, trusted, 1_000, timeoutMillis, 2, 3);
+        return new EndpointCheck(kind, 443, path, host, status, body, verifyCertificate, 1_000, timeoutMillis, 2, 3);
     }
 }

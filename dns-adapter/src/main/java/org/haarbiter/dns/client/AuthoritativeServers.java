@@ -1,0 +1,118 @@
+package org.haarbiter.dns.client;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.client.GroupRecords.PublishedState;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Name;
+
+/**
+ * Every server that clients' resolvers may ask about a zone: asked as a resolver would, unsigned, all servers side by side. Thread-safe;
+ * calls block the caller for at most their limit.
+ */
+public final class AuthoritativeServers implements AutoCloseable {
+
+    private static final RecordComparison CLOSED =
+            RecordComparison.failedReply("not asked: this process is stopping", null);
+
+    /** Receives the epoch that a server holds for a group. */
+    @FunctionalInterface
+    public interface EpochListener {
+        /** Reports a server's epoch. Called on the thread that reads back. */
+        void onEpochRead(HostPort server, Name epochName, PublishedState zoneState);
+    }
+
+    private final Name zone;
+    private final List<HostPort> servers;
+    private final int epochTtlSeconds;
+    private final ExecutorService readers;
+    private volatile boolean closed;
+
+    /**
+     * Creates the reader; sends no query yet.
+     *
+     * @param zone the zone's absolute name
+     * @param servers the servers, by address, not by name
+     * @param epochTtlSeconds the TTL that the epochs' records must have
+     */
+    public AuthoritativeServers(Name zone, List<HostPort> servers, int epochTtlSeconds) {
+        this.zone = zone;
+        this.servers = List.copyOf(servers);
+        this.epochTtlSeconds = epochTtlSeconds;
+        AtomicInteger threadCount = new AtomicInteger();
+        this.readers = Executors.newCachedThreadPool(task -> {
+            Thread thread = new Thread(task, "dns-reader-" + threadCount.incrementAndGet());
+            thread.setDaemon(true);
+            return thread;
+        });
+    }
+
+    /** One answer a server in their order, for each group in their order; see {@link org.haarbiter.dns.DnsProvider#readBack}. */
+    public List<List<VerificationResult>> readBack(
+            List<DesiredRecords> desired, Duration timeout, EpochListener listener) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        List<@Nullable GroupRecords> records = new ArrayList<>();
+        List<List<VerificationResult>> results = new ArrayList<>();
+        List<String> errors = new ArrayList<>();
+        for (DesiredRecords groupRecords : desired) {
+            results.add(new ArrayList<>());
+            try {
+                records.add(new GroupRecords(zone, groupRecords, epochTtlSeconds));
+                errors.add("");
+            } catch (IllegalArgumentException e) {
+                records.add(null);
+                errors.add("can't hold this: " + e.getMessage());
+            }
+        }
+        List<GroupRecords> validGroups =
+                records.stream().filter(Objects::nonNull).toList();
+        List<CompletableFuture<List<RecordComparison>>> responses = new ArrayList<>();
+        for (HostPort server : servers) {
+            responses.add(
+                    closed
+                            ? CompletableFuture.completedFuture(Collections.nCopies(validGroups.size(), CLOSED))
+                            : CompletableFuture.supplyAsync(
+                                    () -> ZoneReader.readAll(server, validGroups, null, deadline), readers));
+        }
+        for (int serverIndex = 0; serverIndex < servers.size(); serverIndex++) {
+            HostPort server = servers.get(serverIndex);
+            Iterator<RecordComparison> comparisons =
+                    responses.get(serverIndex).join().iterator(); // ends by itself at the limit
+            for (int i = 0; i < desired.size(); i++) {
+                GroupRecords group = records.get(i);
+                if (group == null) {
+                    results.get(i)
+                            .add(new VerificationResult(
+                                    server.toString(), VerificationResult.State.DIFFERS, errors.get(i)));
+                    continue;
+                }
+                RecordComparison comparison = comparisons.next();
+                if (comparison.published() != null) {
+                    listener.onEpochRead(server, group.epochName(), comparison.published());
+                }
+                results.get(i)
+                        .add(new VerificationResult(
+                                server.toString(), comparison.state(), comparison.detail(), comparison.differences()));
+            }
+        }
+        return results;
+    }
+
+    /** Sends no more queries; the queries under way end at their limit. */
+    @Override
+    public void close() {
+        closed = true;
+        readers.shutdown();
+    }
+}

@@ -1,0 +1,220 @@
+package org.haarbiter.dns.client;
+
+import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetSocketAddress;
+import java.net.PortUnreachableException;
+import java.net.SocketTimeoutException;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Address;
+import org.xbill.DNS.Flags;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Rcode;
+import org.xbill.DNS.WireParseException;
+
+/**
+ * Sends messages to one server and collects the replies, within a limit. Blocks the caller; no state, any thread. It doesn't use
+ * dnsjava's resolvers. They stop at the first datagram with the right message ID, so a forged reply would shut out the true one.
+ * Their timers are also coarse.
+ */
+public final class DnsClient {
+
+    /**
+     * The largest update that goes by UDP. Larger datagrams are fragmented on the way, and PowerDNS drops them, so those updates go by
+     * TCP.
+     */
+    private static final int MAX_UDP_BYTES = 1_200;
+
+    /** So many queries fit into the smallest of usual socket buffers. */
+    private static final int UDP_BATCH_SIZE = 64;
+
+    private static final long RESEND_NANOS = 150_000_000L;
+
+    private DnsClient() {}
+
+    /** Sends updates once, by TCP where there are several. They aren't sent again here: the caller must look at the zone first. */
+    public static List<DnsReply> update(HostPort server, List<SignedRequest> updates, boolean tcp, long deadlineNanos) {
+        if (tcp || updates.size() > 1 || updates.get(0).wire().length > MAX_UDP_BYTES) {
+            return sendTcp(server, updates, false, deadlineNanos);
+        }
+        return sendUdp(server, updates, Long.MAX_VALUE, deadlineNanos);
+    }
+
+    /**
+     * Sends all queries at once, and returns all replies in the order of the queries. A few queries go by UDP: lost queries are
+     * resent, truncated answers are fetched by TCP. Many queries go by TCP, since so many datagrams would fill a server's buffer and
+     * set off its rate limit.
+     */
+    public static List<DnsReply> query(HostPort server, List<SignedRequest> queries, long deadlineNanos) {
+        if (queries.size() > UDP_BATCH_SIZE) {
+            long now = System.nanoTime();
+            long halfway = now + (deadlineNanos - now) / 2;
+            List<DnsReply> replies = new PipelinedTcpClient(address(server), queries).run(true, halfway, deadlineNanos);
+            if (replies.stream().anyMatch(reply -> reply.message() != null)) {
+                return replies;
+            }
+            // A firewall may keep TCP away: by UDP it takes longer.
+            List<DnsReply> udpReplies = new ArrayList<>();
+            for (int from = 0; from < queries.size(); from += UDP_BATCH_SIZE) {
+                int to = Math.min(queries.size(), from + UDP_BATCH_SIZE);
+                udpReplies.addAll(query(server, queries.subList(from, to), deadlineNanos));
+            }
+            return udpReplies;
+        }
+        List<DnsReply> replies = sendUdp(server, queries, RESEND_NANOS, deadlineNanos);
+        for (int i = 0; i < queries.size(); i++) {
+            Message message = replies.get(i).message();
+            if (message != null && message.getHeader().getFlag(Flags.TC)) {
+                replies.set(
+                        i,
+                        sendTcp(server, List.of(queries.get(i)), true, deadlineNanos)
+                                .get(0));
+            }
+        }
+        return replies;
+    }
+
+    private static List<DnsReply> sendTcp(
+            HostPort server, List<SignedRequest> messages, boolean retry, long deadlineNanos) {
+        return new PipelinedTcpClient(address(server), messages).run(retry, deadlineNanos, deadlineNanos);
+    }
+
+    private static List<DnsReply> sendUdp(
+            HostPort server, List<SignedRequest> requests, long resendNanos, long deadlineNanos) {
+        @Nullable DnsReply[] replies = new @Nullable DnsReply[requests.size()];
+        boolean[] done = new boolean[requests.size()];
+        int pending = requests.size();
+        String failure = "no answer by UDP";
+        DnsReply.Kind kind = DnsReply.Kind.SILENT;
+        // Connected: the kernel then drops what comes from elsewhere, and tells us when nobody listens.
+        try (DatagramSocket socket = new DatagramSocket()) {
+            socket.connect(address(server));
+            long started = System.nanoTime();
+            long sendAt = started;
+            byte[] buffer = new byte[65_535];
+            while (pending > 0) {
+                long now = System.nanoTime();
+                if (now - deadlineNanos >= 0) {
+                    break;
+                }
+                if (now - sendAt >= 0) {
+                    for (int i = 0; i < requests.size(); i++) {
+                        if (!done[i]) {
+                            byte[] wire = requests.get(i).wire();
+                            socket.send(new DatagramPacket(wire, wire.length));
+                        }
+                    }
+                    sendAt = resendNanos == Long.MAX_VALUE ? deadlineNanos : now + resendNanos;
+                }
+                long wakeAt = sendAt - deadlineNanos < 0 ? sendAt : deadlineNanos;
+                DatagramPacket packet = new DatagramPacket(buffer, buffer.length);
+                socket.setSoTimeout(millisUntil(wakeAt));
+                try {
+                    socket.receive(packet);
+                } catch (SocketTimeoutException e) {
+                    continue; // time to send again, or the end
+                }
+                byte[] wire = Arrays.copyOf(packet.getData(), packet.getLength());
+                int index = findRequest(requests, done, wire);
+                DnsReply reply = index < 0 ? null : parseReply(requests.get(index), wire);
+                if (reply == null) {
+                    continue; // nothing that answers what is open
+                }
+                replies[index] = reply;
+                if (reply.kind() == DnsReply.Kind.ANSWERED || isUnsignedRefusal(reply)) {
+                    done[index] = true;
+                    pending--;
+                }
+            }
+        } catch (PortUnreachableException e) {
+            kind = DnsReply.Kind.UNDELIVERED;
+            failure = "nobody listens at UDP port " + server.port() + ": start the DNS server, or correct the address";
+        } catch (IOException e) {
+            kind = DnsReply.Kind.UNDELIVERED;
+            failure = "could not be sent: " + e.getMessage();
+        }
+        List<DnsReply> result = new ArrayList<>();
+        for (DnsReply reply : replies) {
+            result.add(reply == null ? new DnsReply(kind, null, failure) : reply);
+        }
+        return result;
+    }
+
+    /** The index of the open message that the bytes answer; -1 for none. */
+    private static int findRequest(List<SignedRequest> requests, boolean[] done, byte[] wire) {
+        for (int i = 0; i < requests.size(); i++) {
+            if (!done[i] && isReplyTo(requests.get(i), wire)) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    /** True where the bytes are a reply to this message: by number and operation. */
+    private static boolean isReplyTo(SignedRequest request, byte[] wire) {
+        return wire.length >= 12
+                && (wire[2] & 0x80) != 0
+                && request.message().getHeader().getID() == (((wire[0] & 0xff) << 8) | (wire[1] & 0xff))
+                && request.message().getHeader().getOpcode() == ((wire[2] >> 3) & 0x0f);
+    }
+
+    /** Parses the bytes as a reply to this message; null if they are a forged reply, a late reply, or garbage. */
+    static @Nullable DnsReply parseReply(SignedRequest request, byte[] wire) {
+        Message reply = isReplyTo(request, wire) ? parse(wire) : null;
+        // BIND leaves the question out of some refusals; where there is one it must be ours.
+        if (reply == null
+                || (reply.getQuestion() != null
+                        && !reply.getQuestion().equals(request.message().getQuestion()))) {
+            return null;
+        }
+        return request.verifies(reply, wire) ? DnsReply.verified(reply) : DnsReply.unverified(reply);
+    }
+
+    private static @Nullable Message parse(byte[] wire) {
+        try {
+            return new Message(wire);
+        } catch (WireParseException e) {
+            return null; // garbage is no answer: go on waiting for one
+        } catch (IOException e) {
+            throw new AssertionError("dnsjava reads from memory only", e);
+        }
+    }
+
+    /**
+     * True if an unsigned reply is a refusal. A server that doesn't know the key can't sign its refusal, so a refusal ends the
+     * waiting. Any other unsigned reply doesn't: the true reply may be on its way.
+     */
+    private static boolean isUnsignedRefusal(DnsReply reply) {
+        Message message = reply.message();
+        if (message == null) {
+            return false;
+        }
+        int rcode = message.getHeader().getRcode();
+        return rcode == Rcode.NOTAUTH
+                || rcode == Rcode.REFUSED
+                || rcode == Rcode.FORMERR
+                || rcode == Rcode.NOTIMP
+                || rcode == Rcode.SERVFAIL
+                || rcode == Rcode.NOTZONE;
+    }
+
+    private static InetSocketAddress address(HostPort server) {
+        try {
+            return new InetSocketAddress(Address.getByAddress(server.host()), server.port());
+        } catch (UnknownHostException e) {
+            throw new IllegalArgumentException(
+                    "server: " + server + " (must be an address; the settings are checked)", e);
+        }
+    }
+
+    private static int millisUntil(long nanos) {
+        long millis = (nanos - System.nanoTime() + 999_999) / 1_000_000;
+        return (int) Math.max(1, Math.min(millis, Integer.MAX_VALUE));
+    }
+}

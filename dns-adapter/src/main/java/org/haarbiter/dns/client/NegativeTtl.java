@@ -1,0 +1,30 @@
+package org.haarbiter.dns.client;
+
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.SOARecord;
+
+/** How long resolvers keep "no such name". */
+public final class NegativeTtl {
+
+    /** The longest advisable negative TTL: "no such name" should not outlive a switch by more than this. */
+    private static final long MAX_SECONDS = 5;
+
+    private NegativeTtl() {}
+
+    /** The problem of a negative TTL that is too long; otherwise null. */
+    public static @Nullable Problem warning(Name zone, SOARecord soa) {
+        // RFC 2308 5: the smaller of the two counts.
+        long negativeTtl = Math.min(soa.getMinimum(), soa.getTTL());
+        return negativeTtl <= MAX_SECONDS
+                ? null
+                : Problem.warning(
+                        ProblemCode.DNS_NEGATIVE_TTL_HIGH,
+                        "The negative TTL of zone " + zone + " is " + negativeTtl + " s and should be at most "
+                                + MAX_SECONDS
+                                + " s. A name that was queried before it existed stays unknown that long.",
+                        "Lower the last number of the zone's SOA record.");
+    }
+}

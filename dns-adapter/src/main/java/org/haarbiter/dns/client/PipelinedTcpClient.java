@@ -1,0 +1,199 @@
+package org.haarbiter.dns.client;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.ConnectException;
+import java.net.InetSocketAddress;
+import java.net.NoRouteToHostException;
+import java.net.SocketTimeoutException;
+import java.net.StandardSocketOptions;
+import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.Selector;
+import java.nio.channels.SocketChannel;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Message;
+
+/**
+ * Sends messages one behind the other on one connection, without waiting for answers in between. The answers may come in any order
+ * (RFC 7766, 6.2.1.1). It reads and writes at the same time: otherwise a server that stops reading until its answers are taken
+ * would block both sides. For one thread, once.
+ */
+final class PipelinedTcpClient {
+
+    /** The most messages that await an answer. Each needs an ID of its own, out of 65,536. */
+    private static final int MAX_IN_FLIGHT = 10_000;
+
+    private final InetSocketAddress server;
+    private final List<SignedRequest> messages;
+    private final @Nullable DnsReply[] replies;
+    private final ArrayDeque<Integer> unsent = new ArrayDeque<>();
+    private final Map<Integer, Integer> inFlight = new HashMap<>();
+    private final ByteBuffer out = ByteBuffer.allocate(2 + Message.MAXLENGTH);
+    private final ByteBuffer in = ByteBuffer.allocate(2 * (2 + Message.MAXLENGTH));
+    private int replyCount;
+
+    PipelinedTcpClient(InetSocketAddress server, List<SignedRequest> messages) {
+        this.server = server;
+        this.messages = messages;
+        this.replies = new @Nullable DnsReply[messages.size()];
+    }
+
+    /**
+     * Sends the messages, and returns one reply a message, in their order. Messages that are too large for DNS aren't sent.
+     *
+     * @param retry whether messages that a closed connection left unanswered are resent on a new one, as long as each connection
+     *     brings some answers
+     * @param firstReplyDeadlineNanos when to give up if no answer has come by then
+     */
+    List<DnsReply> run(boolean retry, long firstReplyDeadlineNanos, long deadlineNanos) {
+        DnsReply failure = null;
+        while (failure == null) {
+            int before = replyCount;
+            queueUnanswered();
+            if (unsent.isEmpty()) {
+                break;
+            }
+            try {
+                exchange(firstReplyDeadlineNanos, deadlineNanos);
+            } catch (SocketTimeoutException e) {
+                failure = new DnsReply(DnsReply.Kind.SILENT, null, "no answer by TCP");
+            } catch (EOFException e) {
+                // RFC 7766 6.2.4: a server may close a connection when it likes.
+                if (!retry || replyCount == before) {
+                    failure = new DnsReply(DnsReply.Kind.SILENT, null, "the connection was closed without an answer");
+                }
+            } catch (ConnectException | NoRouteToHostException e) {
+                failure = new DnsReply(
+                        DnsReply.Kind.UNDELIVERED,
+                        null,
+                        "TCP port " + server.getPort() + " can't be reached (" + e.getMessage()
+                                + "): start the DNS server, or open the port");
+            } catch (IOException e) {
+                failure = new DnsReply(DnsReply.Kind.SILENT, null, "the connection broke: " + e.getMessage());
+            }
+        }
+        List<DnsReply> result = new ArrayList<>();
+        for (DnsReply reply : replies) {
+            result.add(reply == null && failure != null ? failure : requireReply(reply));
+        }
+        return result;
+    }
+
+    private static DnsReply requireReply(@Nullable DnsReply reply) {
+        if (reply == null) {
+            throw new IllegalStateException("ended without an answer and without a failure");
+        }
+        return reply;
+    }
+
+    private void queueUnanswered() {
+        unsent.clear();
+        inFlight.clear();
+        out.clear().flip();
+        in.clear();
+        for (int i = 0; i < messages.size(); i++) {
+            int bytes = messages.get(i).wire().length;
+            if (replies[i] == null && bytes > Message.MAXLENGTH) {
+                replies[i] = new DnsReply(
+                        DnsReply.Kind.UNDELIVERED,
+                        null,
+                        "the message has " + bytes + " bytes (must be at most " + Message.MAXLENGTH
+                                + "): give the group fewer names or addresses");
+            } else if (replies[i] == null) {
+                unsent.add(i);
+            }
+        }
+    }
+
+    private void exchange(long firstReplyDeadlineNanos, long deadlineNanos) throws IOException {
+        try (Selector selector = Selector.open();
+                SocketChannel channel = SocketChannel.open()) {
+            channel.configureBlocking(false);
+            channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+            boolean connected = channel.connect(server);
+            SelectionKey key = channel.register(selector, SelectionKey.OP_CONNECT);
+            while (true) {
+                if (connected) {
+                    fillWriteBuffer();
+                    channel.write(out);
+                    if (unsent.isEmpty() && inFlight.isEmpty()) {
+                        return;
+                    }
+                    boolean hasOutput = out.hasRemaining();
+                    key.interestOps(hasOutput ? SelectionKey.OP_READ | SelectionKey.OP_WRITE : SelectionKey.OP_READ);
+                }
+                long untilNanos = replyCount == 0 ? firstReplyDeadlineNanos : deadlineNanos;
+                long millis = (untilNanos - System.nanoTime() + 999_999) / 1_000_000;
+                if (millis <= 0) {
+                    throw new SocketTimeoutException("the limit has passed");
+                }
+                selector.select(millis);
+                selector.selectedKeys().clear();
+                if (Thread.currentThread().isInterrupted()) {
+                    throw new InterruptedIOException("this process is stopping");
+                }
+                if (!connected) {
+                    connected = channel.finishConnect();
+                } else if (key.isReadable()) {
+                    read(channel);
+                }
+            }
+        }
+    }
+
+    /** Puts whole messages into the write buffer, as long as there is room and their IDs are free. */
+    private void fillWriteBuffer() {
+        if (out.hasRemaining()) {
+            return;
+        }
+        out.clear();
+        while (!unsent.isEmpty() && inFlight.size() < MAX_IN_FLIGHT) {
+            int index = unsent.element();
+            SignedRequest message = messages.get(index);
+            int messageId = message.message().getHeader().getID();
+            if (inFlight.containsKey(messageId) || out.remaining() < 2 + message.wire().length) {
+                break;
+            }
+            out.putShort((short) message.wire().length).put(message.wire());
+            inFlight.put(messageId, index);
+            unsent.remove();
+        }
+        out.flip();
+    }
+
+    private void read(SocketChannel channel) throws IOException {
+        int bytesRead = channel.read(in);
+        in.flip();
+        while (in.remaining() >= 2) {
+            int length = Short.toUnsignedInt(in.getShort(in.position()));
+            if (in.remaining() < 2 + length) {
+                break;
+            }
+            in.getShort();
+            byte[] wire = new byte[length];
+            in.get(wire);
+            handleReply(wire);
+        }
+        in.compact();
+        if (bytesRead < 0) {
+            throw new EOFException("closed");
+        }
+    }
+
+    private void handleReply(byte[] wire) {
+        Integer index = wire.length < 2 ? null : inFlight.get(((wire[0] & 0xff) << 8) | (wire[1] & 0xff));
+        DnsReply reply = index == null ? null : DnsClient.parseReply(messages.get(index), wire);
+        if (index != null && reply != null) {
+            replies[index] = reply;
+            inFlight.remove(messages.get(index).message().getHeader().getID());
+            replyCount++;
+        }
+    }
+}

@@ -1,0 +1,142 @@
+package org.haarbiter.dns.client;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.VerificationResult.Difference;
+import org.haarbiter.dns.client.GroupRecords.AddressRecords;
+import org.haarbiter.dns.client.GroupRecords.PublishedState;
+import org.haarbiter.dns.client.GroupRecords.RecordKey;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.TXTRecord;
+import org.xbill.DNS.Type;
+
+/**
+ * The records of a group on one server, or in one file, compared with the wanted records.
+ *
+ * @param state the state as the operator sees it
+ * @param detail a sentence; empty if the records match
+ * @param differences the differences, name by name
+ * @param published the epoch; null where there was no usable answer to that question
+ * @param failedReply the reply that made the reading unusable; null where there was none
+ */
+public record RecordComparison(
+        VerificationResult.State state,
+        String detail,
+        List<Difference> differences,
+        @Nullable PublishedState published,
+        @Nullable DnsReply failedReply) {
+    /** Copies the list. */
+    public RecordComparison {
+        differences = List.copyOf(differences);
+    }
+
+    /** A reading for the case that nothing usable came back. */
+    public static RecordComparison failedReply(String detail, @Nullable DnsReply reply) {
+        return new RecordComparison(VerificationResult.State.UNREACHABLE, detail, List.of(), null, reply);
+    }
+
+    /**
+     * Compares the existing records with the wanted records.
+     *
+     * @param lookup gives the records of a name and type, or instead a CNAME if the name has one
+     */
+    public static RecordComparison of(GroupRecords desired, Function<RecordKey, List<Record>> lookup) {
+        List<Difference> differences = new ArrayList<>();
+        List<Difference> addressDifferences = new ArrayList<>();
+        Set<RecordKey> absent = new HashSet<>();
+        for (AddressRecords name : desired.names()) {
+            for (int type : GroupRecords.addressTypes()) {
+                RecordKey key = new RecordKey(name.name(), type);
+                List<Record> found = lookup.apply(key);
+                if (found.isEmpty()) {
+                    absent.add(key);
+                }
+                compare(found, name, type, addressDifferences);
+            }
+        }
+        PublishedState published =
+                published(lookup.apply(new RecordKey(desired.epochName(), Type.TXT)), desired, absent, differences);
+        differences.addAll(addressDifferences);
+        VerificationResult.State state =
+                differences.isEmpty() ? VerificationResult.State.MATCHES : VerificationResult.State.DIFFERS;
+        return new RecordComparison(state, VerificationResult.describe(differences), differences, published, null);
+    }
+
+    private static @Nullable PublishedState published(
+            List<Record> records, GroupRecords desired, Set<RecordKey> absent, List<Difference> differences) {
+        if (records.isEmpty()) {
+            differences.add(new Difference(desired.epochName() + " TXT", Long.toString(desired.epoch()), "none"));
+            return new PublishedState(null, 0, absent);
+        }
+        if (records.size() == 1
+                && records.get(0) instanceof TXTRecord txt
+                && txt.getStrings().size() == 1) {
+            String text = txt.getStrings().get(0);
+            PublishedState published = PublishedState.parse(text, absent);
+            if (published != null && published.epoch() == desired.epoch()) {
+                return published;
+            }
+            if (published != null) {
+                differences.add(new Difference(desired.epochName() + " TXT", Long.toString(desired.epoch()), text));
+                return published;
+            }
+        }
+        List<String> texts = new ArrayList<>();
+        for (Record answer : records) {
+            texts.add(
+                    answer instanceof TXTRecord txt
+                            ? "TXT \"" + String.join("\" \"", txt.getStrings()) + "\""
+                            : Type.string(answer.getType()) + " " + answer.rdataToString());
+        }
+        differences.add(new Difference(
+                desired.epochName().toString(),
+                "one TXT record with one decimal number",
+                String.join(", ", texts),
+                "Somebody else wrote there: see which epoch the group has, then delete what stands at this name; the next"
+                        + " update writes it anew"));
+        return null;
+    }
+
+    private static void compare(List<Record> records, AddressRecords name, int type, List<Difference> differences) {
+        TreeSet<String> found = new TreeSet<>();
+        long servedTtl = name.ttlSeconds();
+        for (Record answer : records) {
+            if (answer.getType() == type) {
+                found.add(answer.rdataToString());
+                if (answer.getTTL() != name.ttlSeconds()) {
+                    servedTtl = answer.getTTL();
+                }
+            } else if (answer.getType() == Type.CNAME) {
+                // BIND and Knot answer NOERROR to an update beside a CNAME, and leave the record out.
+                Difference difference = new Difference(
+                        name.name().toString(),
+                        "address records",
+                        "CNAME " + answer.rdataToString(),
+                        "Delete the CNAME: servers leave out what is added beside it");
+                if (!differences.contains(difference)) {
+                    differences.add(difference);
+                }
+                return;
+            }
+        }
+        TreeSet<String> expected = name.addresses(type);
+        if (!found.equals(expected)) {
+            differences.add(new Difference(name.name() + " " + Type.string(type), describe(expected), describe(found)));
+        } else if (servedTtl != name.ttlSeconds()) {
+            differences.add(new Difference(
+                    name.name() + " " + Type.string(type) + " TTL",
+                    Integer.toString(name.ttlSeconds()),
+                    Long.toString(servedTtl)));
+        }
+    }
+
+    private static String describe(TreeSet<String> addresses) {
+        return addresses.isEmpty() ? "none" : String.join(", ", addresses);
+    }
+}

@@ -1,0 +1,169 @@
+package org.haarbiter.dns.client;
+
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.client.GroupRecords.AddressRecords;
+import org.haarbiter.dns.client.GroupRecords.RecordKey;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Flags;
+import org.xbill.DNS.GenericEDNSOption;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.OPTRecord;
+import org.xbill.DNS.Rcode;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.Section;
+import org.xbill.DNS.TSIG;
+import org.xbill.DNS.Type;
+
+/**
+ * Asks one server for its records, and compares them with the wanted records. Blocks the caller, within a limit; no state, any
+ * thread.
+ */
+public final class ZoneReader {
+
+    /** The size that passes everywhere without being cut (DNS Flag Day 2020). */
+    private static final int EDNS_BYTES = 1_232;
+
+    /** The most queries that are sent at once; each needs a random ID of its own, out of 65,536. */
+    private static final int MAX_QUERIES = 20_000;
+
+    /**
+     * An EDNS option for local use (RFC 6891 9). It makes a server of ours give the usual answer, which its secondaries hold, instead
+     * of a regional answer. Other servers ignore it, as they must ignore any unknown option (RFC 6891 6.1.2).
+     */
+    public static final int OPTION_DEFAULT_ANSWER = 65_001;
+
+    private static final SecureRandom RANDOM = new SecureRandom();
+
+    private ZoneReader() {}
+
+    /**
+     * Reads the epochs and all names of groups, in as few round trips as possible.
+     *
+     * @param key signs the queries, and only replies signed with it count; null for none
+     * @param deadlineNanos on {@link System#nanoTime}
+     * @return one reading a group, in their order
+     */
+    public static List<RecordComparison> readAll(
+            HostPort server, List<GroupRecords> groups, @Nullable TSIG key, long deadlineNanos) {
+        List<RecordComparison> comparisons = new ArrayList<>();
+        int from = 0;
+        while (from < groups.size()) {
+            int to = from;
+            int queryCount = 0;
+            while (to < groups.size() && (to == from || queryCount + queryCount(groups.get(to)) <= MAX_QUERIES)) {
+                queryCount += queryCount(groups.get(to++));
+            }
+            comparisons.addAll(readBatch(server, groups.subList(from, to), key, deadlineNanos));
+            from = to;
+        }
+        return comparisons;
+    }
+
+    private static int queryCount(GroupRecords group) {
+        return 1 + group.names().size() * GroupRecords.addressTypes().size();
+    }
+
+    private static List<RecordComparison> readBatch(
+            HostPort server, List<GroupRecords> groups, @Nullable TSIG key, long deadlineNanos) {
+        Set<Integer> usedIds = new HashSet<>();
+        List<SignedRequest> queries = new ArrayList<>();
+        for (GroupRecords group : groups) {
+            queries.add(query(group.epochName(), Type.TXT, usedIds, key));
+            for (AddressRecords name : group.names()) {
+                for (int type : GroupRecords.addressTypes()) {
+                    queries.add(query(name.name(), type, usedIds, key));
+                }
+            }
+        }
+        List<DnsReply> replies = DnsClient.query(server, queries, deadlineNanos);
+        List<RecordComparison> comparisons = new ArrayList<>();
+        int from = 0;
+        for (GroupRecords group : groups) {
+            int to = from + queryCount(group);
+            comparisons.add(compare(group, queries.subList(from, to), replies.subList(from, to)));
+            from = to;
+        }
+        return comparisons;
+    }
+
+    /**
+     * A query to an authoritative server: no recursion asked for, so a resolver that stands there by mistake shows itself.
+     *
+     * @param usedIds the IDs of the queries on the same socket; this query gets another ID, which is added
+     */
+    public static SignedRequest query(Name name, int type, Set<Integer> usedIds, @Nullable TSIG key) {
+        Message query = Message.newQuery(Record.newRecord(name, type, DClass.IN));
+        query.getHeader().unsetFlag(Flags.RD);
+        // Random, so that a forger must guess; and no two alike on one socket.
+        int id;
+        do {
+            id = RANDOM.nextInt(65_536);
+        } while (!usedIds.add(id));
+        query.getHeader().setID(id);
+        query.addRecord(
+                new OPTRecord(EDNS_BYTES, 0, 0, 0, new GenericEDNSOption(OPTION_DEFAULT_ANSWER, new byte[0])),
+                Section.ADDITIONAL);
+        return key == null ? SignedRequest.unsigned(query) : SignedRequest.signed(query, key);
+    }
+
+    private static RecordComparison compare(GroupRecords desired, List<SignedRequest> queries, List<DnsReply> replies) {
+        Map<RecordKey, List<Record>> answers = new HashMap<>();
+        for (int i = 0; i < replies.size(); i++) {
+            Record question = queries.get(i).message().getQuestion();
+            String reason = unusableReason(replies.get(i), question);
+            if (reason != null) {
+                return RecordComparison.failedReply(reason, replies.get(i));
+            }
+            answers.put(
+                    new RecordKey(question.getName(), question.getType()),
+                    answerRecords(replies.get(i), question.getName()));
+        }
+        return RecordComparison.of(desired, key -> answers.getOrDefault(key, List.of()));
+    }
+
+    /** Why a reply tells nothing about the zone; null where it does. */
+    private static @Nullable String unusableReason(DnsReply reply, Record question) {
+        Message message = reply.message();
+        if (message == null) {
+            return reply.detail();
+        }
+        String questionText = question.getName() + " " + Type.string(question.getType());
+        int rcode = message.getRcode();
+        if (rcode != Rcode.NOERROR && rcode != Rcode.NXDOMAIN) {
+            return "answered " + Rcode.string(rcode) + " for " + questionText
+                    + ": see that it serves the zone, and to this machine"
+                    + (message.getTSIG() == null ? "" : ", also for queries signed with the key");
+        }
+        if (reply.kind() == DnsReply.Kind.UNVERIFIED) {
+            return "answered " + questionText + " without a valid signature: check key name, algorithm and secret";
+        }
+        if (!message.getHeader().getFlag(Flags.AA)) {
+            return "answered " + questionText
+                    + " without authority: it must hold the zone itself, not ask others for it,"
+                    + " and its copy must not have expired";
+        }
+        return null;
+    }
+
+    private static List<Record> answerRecords(DnsReply reply, Name name) {
+        List<Record> answers = new ArrayList<>();
+        Message message = reply.message();
+        if (message != null) {
+            for (Record record : message.getSection(Section.ANSWER)) {
+                if (record.getName().equals(name)) {
+                    answers.add(record);
+                }
+            }
+        }
+        return answers;
+    }
+}

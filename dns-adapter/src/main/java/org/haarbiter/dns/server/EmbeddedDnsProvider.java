@@ -1,0 +1,69 @@
+package org.haarbiter.dns.server;
+
+import java.time.Duration;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DnsProvider;
+import org.haarbiter.dns.PublishOutcome;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.client.AuthoritativeServers;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.TextParseException;
+
+/**
+ * A zone that the masters serve themselves. A commit to the log publishes the names, so there is nothing to send. Every server is
+ * read back: the masters' servers, and the servers that copy the zone from them. Thread-safe.
+ */
+public final class EmbeddedDnsProvider implements DnsProvider {
+    private static final int EPOCH_TTL_SECONDS = 1;
+
+    private final String zone;
+    private final List<HostPort> servers;
+    private final AuthoritativeServers authoritative;
+
+    /**
+     * Creates the provider; sends no query yet.
+     *
+     * @param zone such as {@code db.example.}
+     * @param servers every authoritative server of the zone, by address
+     * @throws IllegalArgumentException where the zone isn't a domain name
+     */
+    public EmbeddedDnsProvider(String zone, List<HostPort> servers) {
+        this.zone = zone;
+        this.servers = List.copyOf(servers);
+        try {
+            this.authoritative =
+                    new AuthoritativeServers(Name.fromString(zone, Name.root), this.servers, EPOCH_TTL_SECONDS);
+        } catch (TextParseException e) {
+            throw new IllegalArgumentException(
+                    "zone: '" + zone + "' (must be a domain name: " + e.getMessage() + ")", e);
+        }
+    }
+
+    @Override
+    public String name() {
+        return "embedded " + zone + " at " + servers;
+    }
+
+    /** {@inheritDoc} The caller has read the wanted names from the log, so they are published already. */
+    @Override
+    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+        return new PublishOutcome(PublishOutcome.Result.PUBLISHED, "");
+    }
+
+    @Override
+    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+        return readBack(List.of(desired), timeout).get(0);
+    }
+
+    @Override
+    public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+        return authoritative.readBack(desired, timeout, (server, epochName, published) -> {});
+    }
+
+    @Override
+    public void close() {
+        authoritative.close();
+    }
+}

@@ -1,0 +1,137 @@
+package org.haarbiter.agent.core;
+
+import java.util.List;
+import java.util.function.Predicate;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.TargetRole;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The leases that this agent grants its group's primary while no master answers the primary. Each lease is a promise. The masters
+ * are told that a promise is running, and wait for its end before they are sure that the primary writes no more.
+ */
+final class PeerLeaseGrantor {
+    private final MemberIdentity identity;
+    private final AgentTimeouts timeouts;
+    private final long maxLeaseMillis;
+    private final long startNanos;
+    private long persistedEpoch;
+    private long grantEndNanos = Long.MIN_VALUE;
+    /** The time of the last granted request from a primary that takes writes. */
+    private long requestedNanos = Long.MIN_VALUE;
+
+    /**
+     * Creates the promises of a new agent.
+     *
+     * @param maxLeaseMillis the longest lease that a primary asks for, in ms
+     * @param knownEpoch the newest epoch on disk; 0 if this agent never belonged to a group
+     */
+    PeerLeaseGrantor(
+            MemberIdentity identity, AgentTimeouts timeouts, long maxLeaseMillis, long knownEpoch, long nowNanos) {
+        this.identity = identity;
+        this.timeouts = timeouts;
+        this.maxLeaseMillis = maxLeaseMillis;
+        this.startNanos = nowNanos;
+        this.persistedEpoch = knownEpoch;
+        if (knownEpoch > 0) {
+            // What an earlier process of this agent promised isn't known.
+            grant(maxLeaseMillis, nowNanos);
+        }
+    }
+
+    /** Records that the masters know this member already. If the state directory was lost, an earlier agent's promise may still run. */
+    void assumeEarlierGrant() {
+        if (persistedEpoch == 0 && identity.agent() != null) {
+            grant(maxLeaseMillis, startNanos);
+        }
+    }
+
+    /** Records that this agent takes over from another agent of this member, whose promises aren't known. */
+    void onTakeover(long nowNanos) {
+        if (persistedEpoch > 0) {
+            grant(maxLeaseMillis, nowNanos);
+        }
+    }
+
+    private void grant(long leaseMillis, long nowNanos) {
+        long end = nowNanos + AgentTimeouts.nanos(leaseMillis) * (1_000 + timeouts.maxClockDriftPerMille()) / 1_000;
+        grantEndNanos = Math.max(grantEndNanos, end);
+    }
+
+    void onEpochPersisted(long epoch) {
+        persistedEpoch = Math.max(persistedEpoch, epoch);
+    }
+
+    long persistedEpoch() {
+        return persistedEpoch;
+    }
+
+    boolean hasActiveGrant(long nowNanos) {
+        return grantEndNanos != Long.MIN_VALUE && nowNanos < grantEndNanos;
+    }
+
+    /** The end of the newest promise; {@link Long#MAX_VALUE} if no promise is running. */
+    long endNanos(long nowNanos) {
+        return hasActiveGrant(nowNanos) ? grantEndNanos : Long.MAX_VALUE;
+    }
+
+    /** The report to the masters about the group's agents. */
+    PeerLeaseStatus peerLeaseStatus(@Nullable Goal goal, EpochStamp stamp, long nowNanos) {
+        return new PeerLeaseStatus(
+                identity.agent(),
+                goal != null && goal.role() == TargetRole.PRIMARY ? goal.peers().names() : List.of(),
+                persistedEpoch,
+                hasActiveGrant(nowNanos),
+                requestedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - requestedNanos) / 1_000_000),
+                stamp);
+    }
+
+    /**
+     * Grants or refuses a peer's request for a lease.
+     *
+     * @param isAtHost tests whether the asking agent is known to be at a given host
+     */
+    PeerLeaseResponse respond(
+            PeerLeaseRequest request, Predicate<String> isAtHost, @Nullable Goal goal, long nowNanos) {
+        long knownEpoch = Math.max(persistedEpoch, goal == null ? 0 : goal.epoch());
+        String rejection = rejectionReason(request, isAtHost, goal, knownEpoch);
+        if (rejection.isEmpty()) {
+            grant(request.leaseMillis(), nowNanos);
+            if (request.writable()) {
+                requestedNanos = nowNanos;
+            }
+        }
+        return new PeerLeaseResponse(
+                identity.member(), request.session(), request.round(), knownEpoch, rejection.isEmpty(), rejection);
+    }
+
+    private String rejectionReason(
+            PeerLeaseRequest request, Predicate<String> isAtHost, @Nullable Goal goal, long knownEpoch) {
+        if (!request.group().equals(identity.group())) {
+            return "it belongs to group " + identity.group() + ", not to " + request.group();
+        }
+        if (knownEpoch == 0) {
+            return "it was never part of the group, or has lost its state directory";
+        }
+        if (request.epoch() < knownEpoch) {
+            return "it knows epoch " + knownEpoch + ", which is newer than " + request.epoch();
+        }
+        if (request.leaseMillis() > maxLeaseMillis) {
+            return "it is asked for a permission of " + request.leaseMillis() + " ms (must be at most " + maxLeaseMillis
+                    + ")";
+        }
+        if (goal != null
+                && goal.source() != null
+                && !isAtHost.test(goal.source().host())) {
+            return "who asks isn't at the primary's address, " + goal.source().host();
+        }
+        boolean primary = goal != null
+                && goal.epoch() >= request.epoch()
+                && (goal.role() == TargetRole.PRIMARY || goal.role() == TargetRole.DRAINED);
+        return primary ? "it is the primary of epoch " + knownEpoch + " itself" : "";
+    }
+}

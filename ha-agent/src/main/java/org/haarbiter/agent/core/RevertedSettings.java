@@ -1,0 +1,64 @@
+package org.haarbiter.agent.core;
+
+import java.util.List;
+import java.util.TreeMap;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.TargetRole;
+
+/** Settings of the server that somebody else has changed: told to operators for a while after they were put back. */
+final class RevertedSettings {
+    private static final long RETENTION_NANOS = AgentTimeouts.nanos(600_000);
+
+    private record Drift(Problem problem, long nanos) {}
+
+    private final TreeMap<String, Drift> drifts = new TreeMap<>();
+
+    /**
+     * Records that somebody else has changed a setting.
+     *
+     * @param setting a one-word name for the setting
+     * @param message what was found, and what the setting must be, in complete sentences
+     */
+    void recordDrift(String setting, String message, long nowNanos) {
+        Problem problem = Problem.warning(
+                ProblemCode.SERVER_CHANGED_EXTERNALLY, message, "Find out which user or tool made the change.");
+        drifts.put(setting, new Drift(problem, nowNanos));
+    }
+
+    /** Notices whether a replica at rest no longer is as the arbiter had set it, though no step is under way. */
+    void detectReplicaDrift(Observation before, Observation current, Goal goal, long startNanos) {
+        if (goal.role() != TargetRole.REPLICA || !Reconciler.replicatesFromSource(before, goal)) {
+            return;
+        }
+        if (before.sendsAcks() == goal.sendsAcks() && current.sendsAcks() != goal.sendsAcks()) {
+            recordDrift(
+                    "acknowledging",
+                    "Acknowledgements were turned " + (current.sendsAcks() ? "on" : "off")
+                            + " on this replica outside the arbiter.",
+                    startNanos);
+        }
+        if (!before.writable() && current.writable()) {
+            recordDrift(
+                    "writable",
+                    "This replica was made writable outside the arbiter. It must be read-only.",
+                    startNanos);
+        }
+    }
+
+    /** Records that a primary which the arbiter has opened refuses writes, though no step is under way. It is opened again in a moment. */
+    void recordReadOnlyDrift(long startNanos) {
+        recordDrift(
+                "closed",
+                "This primary was made read-only outside the arbiter. The agent enables writes again.",
+                startNanos);
+    }
+
+    /** The changes of the last ten minutes. */
+    List<Problem> problems(long nowNanos) {
+        drifts.values().removeIf(drift -> nowNanos - drift.nanos() > RETENTION_NANOS);
+        return drifts.values().stream().map(Drift::problem).toList();
+    }
+}

@@ -1,0 +1,102 @@
+package org.haarbiter.agent.daemon;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URISyntaxException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.concurrent.locks.LockSupport;
+import java.util.jar.JarFile;
+import org.haarbiter.common.model.HostPort;
+
+/**
+ * Starts an agent beside no server and without a master, and ends: {@code archive-classes.sh} has the JVM write down which classes
+ * that takes. Everything is in the directory that it is given and on ports that nobody uses, so no server of this machine is touched.
+ */
+final class AgentCdsTrainingMain {
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
+    private static final long POLL_NANOS = 20_000_000;
+
+    /** The package of the messages between masters and hactl. */
+    private static final String API_PACKAGE = "org/haarbiter/common/api/";
+
+    private AgentCdsTrainingMain() {}
+
+    /** Takes an empty directory. Ends with 0 after a start, or with that start's code where it failed. */
+    public static void main(String[] arguments) throws Exception {
+        Path directory = Path.of(arguments[0]);
+        Path credentials = Files.createFile(
+                directory.resolve("credentials.yaml"),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.writeString(credentials, "user: nobody\npassword: none\n");
+        int agentPort = freePort();
+        int metricsPort = freePort();
+        Path file = directory.resolve("ha-agent.yaml");
+        // Its own port for agents stands in for a master's: it answers a ping.
+        Files.writeString(file, """
+                {group: none, member: none, site: none, address: "127.0.0.1:%d", agent-address: "127.0.0.1:%d",
+                 masters: ["127.0.0.1:%d"], metrics: "127.0.0.1:%d", state-directory: state, engine: mariadb,
+                 server: {socket: none.sock, data-directory: data, credentials-file: credentials.yaml,
+                          replication-credentials-file: credentials.yaml}}
+                """.formatted(freePort(), agentPort, agentPort, metricsPort));
+        loadClassesFromJarOf(AgentCdsTrainingMain.class);
+        loadClassesFromJarOf(HostPort.class);
+        Thread exitThread = new Thread(() -> exitWhenReady(metricsPort), "end");
+        exitThread.setDaemon(true);
+        exitThread.start();
+        AgentMain.main(new String[] {"--config", file.toString()});
+    }
+
+    private static int freePort() throws IOException {
+        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            return socket.getLocalPort();
+        }
+    }
+
+    /**
+     * Loads this program's classes from the jar of the given class; most are needed only once a server answers. The libraries' classes
+     * are left out, since the whole archive counts to an agent's memory. With the clients of Redis and Elasticsearch in it, that was
+     * 8 MB more.
+     */
+    private static void loadClassesFromJarOf(Class<?> type)
+            throws IOException, URISyntaxException, ClassNotFoundException {
+        Path jar =
+                Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
+        try (JarFile file = new JarFile(jar.toFile())) {
+            for (String entry : file.stream().map(Object::toString).toList()) {
+                if (entry.endsWith(".class") && !entry.endsWith("-info.class") && !entry.startsWith(API_PACKAGE)) {
+                    Class.forName(
+                            entry.substring(0, entry.length() - ".class".length())
+                                    .replace('/', '.'),
+                            false,
+                            type.getClassLoader());
+                }
+            }
+        }
+    }
+
+    private static void exitWhenReady(int metricsPort) {
+        long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
+        int exitCode = 1;
+        while (exitCode != 0 && System.nanoTime() - deadline < 0) {
+            try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), metricsPort)) {
+                socket.getOutputStream().write("GET /metrics HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
+                exitCode = socket.getInputStream().readAllBytes().length > 0 ? 0 : 1;
+                // By then it has looked for its server, and a master has answered.
+                Thread.sleep(1_000);
+            } catch (IOException e) {
+                // Not up yet.
+                LockSupport.parkNanos(POLL_NANOS);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                break;
+            }
+        }
+        System.exit(exitCode);
+    }
+}

@@ -1,0 +1,63 @@
+package org.haarbiter.agent.daemon;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tells the next agent which server process was known to hold everything it ever acknowledged. An agent that is restarted in the
+ * middle of a switch must know no less than its predecessor. For the loop's thread.
+ */
+final class CompletenessFile {
+    private static final Logger LOG = LoggerFactory.getLogger(CompletenessFile.class);
+
+    private final Path file;
+    private String saved = "";
+
+    /**
+     * Keeps its file in the given directory.
+     *
+     * @param directory the directory, which must exist
+     */
+    CompletenessFile(Path directory) {
+        this.file = directory.resolve("whole-history");
+    }
+
+    /** Reads which server process had a whole history; empty if none is known. */
+    String read() throws IOException {
+        if (Files.exists(file)) {
+            saved = Files.readString(file).strip();
+        }
+        return saved;
+    }
+
+    /** Writes the value of {@link org.haarbiter.agent.core.AgentCore#completenessMarker} to the file, if the value is new. */
+    void update(String marker, Executor writer) {
+        if (marker.isEmpty() || marker.equals(saved)) {
+            return;
+        }
+        saved = marker;
+        try {
+            writer.execute(() -> write(marker));
+        } catch (RejectedExecutionException e) {
+            LOG.debug("the agent is stopping", e);
+        }
+    }
+
+    private void write(String marker) {
+        try {
+            // What was lost stays lost, also where the machine ends at this moment.
+            DurableFiles.replace(file, marker + "\n");
+        } catch (IOException e) {
+            LOG.warn(
+                    "{} can't be written, so the next agent won't know that the server's history is whole: {}",
+                    file,
+                    e.toString());
+        }
+    }
+}

@@ -1,0 +1,211 @@
+package org.haarbiter.agent.daemon;
+
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongPredicate;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.core.ServerHealth;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.time.Ticker;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The answers to load balancers: whether this server may be sent writes, or reads. They come from the health that the agent's loop
+ * has published, and from the clock. So an expired lease is seen at once, even if the loop stood still. Any thread.
+ */
+public final class HealthChecks {
+    private static final int OK = 200;
+    private static final int BAD_REQUEST = 400;
+    private static final int NOT_FOUND = 404;
+    private static final int UNAVAILABLE = 503;
+
+    private static final Map<String, Check> CHECKS = checks();
+    private static final Pattern DURATION = Pattern.compile("([0-9]{1,9})(ms|s|m)");
+
+    private enum Check {
+        PRIMARY,
+        REPLICA,
+        READABLE,
+        HEALTH,
+        LIVENESS
+    }
+
+    /**
+     * An answer.
+     *
+     * @param status the HTTP status
+     * @param body members of a JSON object: numbers and texts
+     */
+    public record Response(int status, Map<String, Object> body) {
+        /** Copies the body. */
+        public Response {
+            body = Collections.unmodifiableMap(new LinkedHashMap<>(body));
+        }
+    }
+
+    /** Whether the server passes the check, and why not; the reason is empty if it passes. */
+    private record Result(boolean passed, String reason) {
+        static final Result PASS = new Result(true, "");
+
+        static Result fail(String reason) {
+            return new Result(false, reason);
+        }
+    }
+
+    private final MemberIdentity identity;
+    private final Supplier<@Nullable ServerHealth> healthSupplier;
+    private final LongPredicate leaseValid;
+    private final Ticker ticker;
+    private final long staleNanos;
+
+    /**
+     * Creates the answers for one server.
+     *
+     * @param healthSupplier gives the health that the loop last saw; null before its first probe
+     * @param leaseValid tests whether the server may take writes under this epoch now
+     * @param staleMillis the age after which a probe counts for nothing
+     */
+    public HealthChecks(
+            MemberIdentity identity,
+            Supplier<@Nullable ServerHealth> healthSupplier,
+            LongPredicate leaseValid,
+            Ticker ticker,
+            int staleMillis) {
+        this.identity = identity;
+        this.healthSupplier = healthSupplier;
+        this.leaseValid = leaseValid;
+        this.ticker = ticker;
+        this.staleNanos = TimeUnit.MILLISECONDS.toNanos(staleMillis);
+    }
+
+    private static Map<String, Check> checks() {
+        Map<String, Check> checks = new LinkedHashMap<>();
+        // What HAProxy asks where its configuration names no path.
+        checks.put("/", Check.PRIMARY);
+        checks.put("/primary", Check.PRIMARY);
+        checks.put("/read-write", Check.PRIMARY);
+        checks.put("/replica", Check.REPLICA);
+        checks.put("/read-only", Check.READABLE);
+        checks.put("/readiness", Check.READABLE);
+        checks.put("/health", Check.HEALTH);
+        checks.put("/liveness", Check.LIVENESS);
+        return checks;
+    }
+
+    /**
+     * The answer to a request.
+     *
+     * @param query the text behind the question mark, not decoded; null if there is none
+     */
+    public Response respond(String path, @Nullable String query) {
+        Check check = CHECKS.get(path);
+        if (check == null) {
+            return rejection(NOT_FOUND, "no '" + path + "' (there are " + String.join(", ", CHECKS.keySet()) + ")");
+        }
+        long maxLagMillis = Long.MAX_VALUE;
+        if (query != null && !query.isEmpty()) {
+            Matcher lag = query.startsWith("max-lag=") ? DURATION.matcher(query.substring("max-lag=".length())) : null;
+            boolean supportsLag = check == Check.REPLICA || check == Check.READABLE;
+            if (lag == null || !supportsLag || !lag.matches()) {
+                return rejection(
+                        BAD_REQUEST,
+                        "'" + query
+                                + "' (must be nothing, or with /replica, /read-only and /readiness max-lag=TIME: a number and ms, s or m,"
+                                + " such as max-lag=500ms)");
+            }
+            maxLagMillis = Long.parseLong(lag.group(1))
+                    * switch (lag.group(2)) {
+                        case "ms" -> 1;
+                        case "s" -> 1_000;
+                        default -> 60_000;
+                    };
+        }
+        ServerHealth health = healthSupplier.get();
+        long ageNanos = health == null ? Long.MAX_VALUE : ticker.nanos() - health.probedNanos();
+        Result result = health == null
+                ? Result.fail("the agent doesn't look at its server: it has only just started, or stops")
+                : ageNanos > staleNanos
+                        ? Result.fail("the agent last looked at its server " + TimeUnit.NANOSECONDS.toMillis(ageNanos)
+                                + " ms ago")
+                        : evaluate(check, health, maxLagMillis);
+        Map<String, Object> body = new LinkedHashMap<>();
+        body.put("group", identity.group());
+        body.put("member", identity.member());
+        body.put("site", identity.site());
+        if (health != null) {
+            body.put("state", lowerName(health.state()));
+            TargetRole role = health.role();
+            body.put("role", role == null ? "none" : lowerName(role));
+            body.put("epoch", health.epoch());
+            body.put("openEpoch", health.writableEpoch());
+            body.put("lagMillis", health.lagMillis());
+            body.put("lookedMillisAgo", TimeUnit.NANOSECONDS.toMillis(ageNanos));
+        }
+        body.put("why", result.reason());
+        return new Response(result.passed() ? OK : UNAVAILABLE, body);
+    }
+
+    private Result evaluate(Check check, ServerHealth health, long maxLagMillis) {
+        boolean forClients = check != Check.LIVENESS && check != Check.HEALTH;
+        if (health.standby() && forClients) {
+            // Its goal is of the time when it spoke for the cluster.
+            return Result.fail("the agent beside the elected node speaks for the cluster");
+        }
+        if (check != Check.LIVENESS && health.state() != ServerState.RUNNING) {
+            return Result.fail("the server is " + lowerName(health.state())
+                    + (health.detail().isEmpty() ? "" : ": " + health.detail()));
+        }
+        return switch (check) {
+            case LIVENESS, HEALTH -> Result.PASS;
+            case PRIMARY -> checkPrimary(health);
+            case REPLICA -> checkReplica(health, maxLagMillis);
+            case READABLE -> {
+                Result asPrimary = checkPrimary(health);
+                yield asPrimary.passed() ? asPrimary : checkReplica(health, maxLagMillis);
+            }
+        };
+    }
+
+    private Result checkPrimary(ServerHealth health) {
+        if (health.writableEpoch() == 0) {
+            return Result.fail(
+                    health.role() == TargetRole.PRIMARY ? "it isn't open for writes" : "it isn't the primary");
+        }
+        return leaseValid.test(health.writableEpoch())
+                ? Result.PASS
+                : Result.fail("its permission to take writes under epoch " + health.writableEpoch() + " has run out");
+    }
+
+    private static Result checkReplica(ServerHealth health, long maxLagMillis) {
+        if (!health.replicating()) {
+            return Result.fail("it doesn't receive and apply what the primary has");
+        }
+        if (health.rejectsReads()) {
+            return Result.fail("it refuses readers (hactl status says why), or was the primary until recently");
+        }
+        if (maxLagMillis == Long.MAX_VALUE) {
+            return Result.PASS;
+        }
+        if (health.lagMillis() < 0) {
+            return Result.fail("how far behind it is isn't known");
+        }
+        return health.lagMillis() <= maxLagMillis
+                ? Result.PASS
+                : Result.fail("it is " + health.lagMillis() + " ms behind (max-lag " + maxLagMillis + " ms)");
+    }
+
+    private static Response rejection(int status, String reason) {
+        return new Response(status, Map.of("why", reason));
+    }
+
+    private static String lowerName(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,93 @@
+package org.haarbiter.agent.daemon;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.util.Set;
+import java.util.function.Function;
+import org.haarbiter.common.http.HttpListener;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.ratelimit.RateLimiter;
+import org.haarbiter.common.time.Ticker;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** A port with pages of the agent that any client may read, within a rate limit. The agent's own thread is never asked. */
+final class StatusListener implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(StatusListener.class);
+    private static final int THREADS = 2;
+    private static final Set<String> METHODS = Set.of("GET", "HEAD", "OPTIONS");
+    private static final String TEXT = "text/plain; charset=utf-8";
+
+    private final String name;
+    private final Function<URI, Reply> handler;
+    private final RateLimiter rateLimiter;
+    private final int perSecond;
+    private final HttpListener listener;
+
+    /**
+     * Listens at once.
+     *
+     * @param name the port's name in the log and in metrics
+     * @param address the address to listen on; port 0 takes any free port
+     * @param burst the largest burst of requests from one address; 1 or more
+     * @param perSecond the number of further requests that an address may make each second; 1 or more
+     * @param handler makes the page for a URI; called on any thread
+     * @throws IOException if the address can't be bound; the message names the address
+     */
+    StatusListener(String name, InetSocketAddress address, int burst, int perSecond, Function<URI, Reply> handler)
+            throws IOException {
+        this.name = name;
+        this.handler = handler;
+        this.rateLimiter = new RateLimiter(burst, perSecond);
+        this.perSecond = perSecond;
+        try {
+            this.listener = new HttpListener(name, address, null, THREADS, this::respond);
+        } catch (IOException e) {
+            throw new IOException(
+                    name + ": can't listen on " + address.getHostString() + ":" + address.getPort() + ": "
+                            + e.getMessage(),
+                    e);
+        }
+    }
+
+    /** The port it listens on. */
+    int listener() {
+        return listener.port();
+    }
+
+    /** The port's limits, with its refusals, for metrics. */
+    ConnectionLimits limits() {
+        return listener.limits();
+    }
+
+    private Reply respond(Request request) {
+        String from = request.remoteAddress().getAddress().getHostAddress();
+        long now = Ticker.SYSTEM.nanos();
+        if (!rateLimiter.tryAcquire(from, now)) {
+            limits().recordRejection(
+                            ConnectionLimits.Reason.RATE, from, "more than " + perSecond + " requests a second", now);
+            return new Reply(429, TEXT, "more than " + perSecond + " requests a second\n");
+        }
+        if (!METHODS.contains(request.method())) {
+            return new Reply(405, TEXT, "must be GET, HEAD or OPTIONS\n").with("Allow", "GET, HEAD, OPTIONS");
+        }
+        try {
+            Reply reply = handler.apply(request.uri());
+            return request.method().equals("HEAD")
+                    ? new Reply(reply.status(), reply.contentType(), ByteString.EMPTY, reply.headers())
+                    : reply;
+        } catch (RuntimeException e) {
+            LOG.error("{}: {} can't be answered", name, request.uri().getPath(), e);
+            return new Reply(500, TEXT, "the agent's log says why\n");
+        }
+    }
+
+    @Override
+    public void close() {
+        listener.close();
+    }
+}

@@ -1,0 +1,131 @@
+package org.haarbiter.agent.daemon;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.systemd.SystemdNotifier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The service manager that this process runs under, and what it would do if the process ended. For the latter this class asks
+ * systemd itself, which knows the unit as it is in force, with all its drop-ins. The unit's main process must be this process. A
+ * variable that a unit sets wouldn't do: it would still be there when the hook is not. Any thread.
+ */
+final class SystemdUnit {
+    /** The environment variable that names the unit. The unit sets it with {@code Environment=HA_AGENT_UNIT=%n}. */
+    static final String UNIT_VARIABLE = "HA_AGENT_UNIT";
+
+    private static final long QUERY_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+    private static final int QUERY_TIMEOUT_SECONDS = 10;
+    private static final int MAX_OUTPUT_BYTES = 64 * 1024;
+
+    /**
+     * What systemd said of the stop hook.
+     *
+     * @param problem why the hook doesn't count; null if it does
+     */
+    record HookStatus(@Nullable String problem) {}
+
+    private final SystemdNotifier notifier;
+    private final String unit;
+    private final long pid;
+    private final Path settings;
+    private volatile @Nullable HookStatus hook;
+
+    private SystemdUnit(SystemdNotifier notifier, String unit, long pid, Path settings) {
+        this.notifier = notifier;
+        this.unit = unit;
+        this.pid = pid;
+        this.settings = settings;
+    }
+
+    static SystemdUnit none() {
+        return new SystemdUnit(SystemdNotifier.none(), "", 0, Path.of(""));
+    }
+
+    /**
+     * The unit that the environment names. Begins to ask each minute what its manager would do.
+     *
+     * @param settings the settings as they were given to this process; the hook must have been given the same
+     */
+    static SystemdUnit of(Map<String, String> environment, long pid, Path settings) {
+        SystemdUnit unit = new SystemdUnit(
+                SystemdNotifier.of(environment, pid), environment.getOrDefault(UNIT_VARIABLE, ""), pid, settings);
+        if (unit.notifier.isEnabled()) {
+            Thread thread = new Thread(unit::pollHook, "supervision");
+            thread.setDaemon(true);
+            thread.start();
+        }
+        return unit;
+    }
+
+    SystemdNotifier notifier() {
+        return notifier;
+    }
+
+    /** Null until systemd was asked, and without a service manager. */
+    @Nullable
+    HookStatus hook() {
+        return hook;
+    }
+
+    private void pollHook() {
+        while (true) {
+            hook = new HookStatus(queryHook());
+            LockSupport.parkNanos(this, QUERY_INTERVAL_NANOS);
+        }
+    }
+
+    /** Asks systemd for the stop hook. The result is null if the hook is there, otherwise a sentence. */
+    private @Nullable String queryHook() {
+        if (unit.isEmpty()) {
+            return "its unit isn't known (must have Environment=" + UNIT_VARIABLE + "=%n)";
+        }
+        Process process = null;
+        try {
+            process = new ProcessBuilder("systemctl", "show", "--property=MainPID,ExecStopPost", unit)
+                    .redirectErrorStream(true)
+                    .start();
+            process.getOutputStream().close();
+            // A killed systemctl ends the reading, too.
+            Process systemctl = process;
+            process.onExit()
+                    .orTimeout(QUERY_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                    .exceptionally(timeout -> systemctl.destroyForcibly());
+            String output = new String(process.getInputStream().readNBytes(MAX_OUTPUT_BYTES), StandardCharsets.UTF_8);
+            int exitCode = process.waitFor();
+            return exitCode == 0
+                    ? hookProblem(output, pid, settings)
+                    : "systemctl show " + unit + " ended with " + exitCode + ": " + output.strip();
+        } catch (IOException e) {
+            return "systemd can't be asked for " + unit + ": " + e.getMessage();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return "interrupted";
+        } finally {
+            if (process != null) {
+                process.destroy();
+            }
+        }
+    }
+
+    /** The reason why the stop hook doesn't count, from what systemctl shows of the unit. Null if the hook is there, and for this agent. */
+    static @Nullable String hookProblem(String output, long pid, Path settings) {
+        boolean isMainProcess = false;
+        boolean hasHook = false;
+        for (String line : output.split("\n", -1)) {
+            isMainProcess |= line.equals("MainPID=" + pid);
+            hasHook |= line.startsWith("ExecStopPost=")
+                    && line.contains(" " + StopHook.COMMAND + " ")
+                    && line.contains(" " + settings + " ");
+        }
+        if (!isMainProcess) {
+            return "systemd says that another process is the unit's main one (must be this agent, " + pid + "; does "
+                    + UNIT_VARIABLE + " name its unit?)";
+        }
+        return hasHook ? null : "its unit has no ExecStopPost=... " + StopHook.COMMAND + " --config " + settings;
+    }
+}

@@ -1,0 +1,131 @@
+package org.haarbiter.agent.daemon;
+
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.settings.Timing;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One agent's side of its {@link SystemdUnit}: what it tells the service manager, and how its server is guarded. Any thread.
+ */
+public final class WatchdogReporter {
+    private static final Logger LOG = LoggerFactory.getLogger(WatchdogReporter.class);
+
+    /**
+     * The time from the watchdog's verdict until the server is fenced, in ms. It covers a kill, a Java start, a login and a fence, on a
+     * busy machine.
+     */
+    static final int HOOK_MILLIS = 1_000;
+
+    private final SystemdUnit unit;
+    private final Timing timing;
+    private final Consumer<String> statusSink;
+    private final AtomicBoolean progressed = new AtomicBoolean();
+    private volatile long progressNanos;
+    private volatile SystemdUnit.@Nullable HookStatus loggedHook;
+
+    /** The status goes to whoever speaks for the whole process. */
+    WatchdogReporter(SystemdUnit unit, Timing timing, Consumer<String> statusSink) {
+        this.unit = unit;
+        this.timing = timing;
+        this.statusSink = statusSink;
+    }
+
+    /** The supervision of an agent without a service manager. */
+    public static WatchdogReporter none() {
+        return new WatchdogReporter(SystemdUnit.none(), Timing.Profile.NORMAL.timing(), message -> {});
+    }
+
+    /** Reports the agent's status in one sentence, which is made only if there is a service manager. */
+    void reportStatus(Supplier<String> message) {
+        if (unit.notifier().isEnabled()) {
+            statusSink.accept(message.get());
+        }
+    }
+
+    /** Notes that the agent's loop has done its work. */
+    void recordProgress(long nowNanos) {
+        progressNanos = nowNanos;
+        progressed.set(true);
+        unit.notifier().keepAlive(nowNanos);
+    }
+
+    /** True if the loop has done its work since this was last asked. */
+    boolean pollProgress() {
+        return progressed.getAndSet(false);
+    }
+
+    /** The time when the next {@link #progressed} is needed; {@link Long#MAX_VALUE} if none is, or if it is overdue. */
+    long dueNanos(long nowNanos) {
+        long keepAliveDue = unit.notifier().dueNanos(nowNanos);
+        // Another agent of this process may have fed the watchdog. This one must show its own life as well.
+        long progressDue =
+                progressNanos + TimeUnit.MILLISECONDS.toNanos(unit.notifier().watchdogMillis()) / 2;
+        return progressDue - nowNanos > 0 ? Math.min(keepAliveDue, progressDue) : keepAliveDue;
+    }
+
+    /** The guard of the server, as far as there is evidence of it. Logs it when it has changed. */
+    WatchdogStatus status() {
+        SystemdUnit.HookStatus hook = unit.hook();
+        if (hook == null) {
+            return WatchdogStatus.NONE;
+        }
+        long watchdogMillis = unit.notifier().watchdogMillis();
+        WatchdogStatus status = status(watchdogMillis, hook.problem() == null, timing);
+        if (!hook.equals(loggedHook)) {
+            loggedHook = hook;
+            String message = message(status, watchdogMillis, hook.problem(), timing);
+            if (status.kind().compareTo(WatchdogStatus.Kind.IN_TIME) >= 0) {
+                LOG.info(message);
+            } else {
+                LOG.warn(message);
+            }
+        }
+        return status;
+    }
+
+    /** The guard that results from the watchdog's time and the stop hook. */
+    static WatchdogStatus status(long watchdogMillis, boolean hook, Timing timing) {
+        if (watchdogMillis == 0 || !hook) {
+            return new WatchdogStatus(
+                    hook
+                            ? WatchdogStatus.Kind.STOP_HOOK
+                            : watchdogMillis > 0 ? WatchdogStatus.Kind.WATCHDOG : WatchdogStatus.Kind.NONE,
+                    0);
+        }
+        long withinMillis = watchdogMillis + HOOK_MILLIS;
+        WatchdogStatus.Kind kind = WatchdogStatus.Kind.LATE;
+        if (withinMillis <= timing.fenceBudgetMillis()) {
+            kind = WatchdogStatus.Kind.ALWAYS;
+        } else if (timing.heartbeatIntervalMillis() + withinMillis <= timing.leaseMillis()) {
+            // Masters count a lease from the last heartbeat, which may be older than the last sign of life.
+            kind = WatchdogStatus.Kind.IN_TIME;
+        }
+        return new WatchdogStatus(kind, (int) Math.min(withinMillis, Integer.MAX_VALUE));
+    }
+
+    /** The sentence that an agent logs at its start about how its server is guarded. */
+    static String message(WatchdogStatus status, long watchdogMillis, @Nullable String hookProblem, Timing timing) {
+        String fenced = "if this agent ends or stands still its server is fenced within " + status.withinMillis()
+                + " ms (watchdog " + watchdogMillis + ", hook " + HOOK_MILLIS + ")";
+        return switch (status.kind()) {
+            case NONE -> "not guarded: the unit has no WatchdogSec; " + hookProblem;
+            case STOP_HOOK -> "not guarded against a standstill of this agent: its unit has no WatchdogSec";
+            case WATCHDOG -> "not guarded against the end of this agent: " + hookProblem;
+            case LATE ->
+                "guarded too late: " + fenced + ", which with the time between heartbeats, "
+                        + timing.heartbeatIntervalMillis()
+                        + " ms, is longer than the permission of " + timing.leaseMillis()
+                        + " ms: lower WatchdogSec in the unit, or take a timing profile with a longer lease";
+            case IN_TIME ->
+                "guarded: " + fenced + ", before its permission of " + timing.leaseMillis()
+                        + " ms ends where the masters have answered up to then";
+            case ALWAYS -> "guarded: " + fenced + ", which is no longer than fence-budget-millis";
+        };
+    }
+}

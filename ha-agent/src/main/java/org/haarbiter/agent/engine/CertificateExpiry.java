@@ -1,0 +1,38 @@
+package org.haarbiter.agent.engine;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Warns of the expiry of a server's certificate. Existing connections go on after the expiry. So nobody would notice it before a
+ * switch, when all clients and replicas connect anew.
+ */
+public final class CertificateExpiry {
+    /** The warning period before the expiry. The alert on the certificates of masters and agents looks ahead just as far. */
+    private static final Duration WARNING_PERIOD = Duration.ofDays(14);
+
+    private CertificateExpiry() {}
+
+    /**
+     * Checks the expiry date.
+     *
+     * @param expiresAt when the certificate ends; null where the server has none
+     * @param remedy how to renew the certificate, as a complete sentence
+     * @return null if the certificate does not expire soon
+     */
+    public static @Nullable Problem problem(@Nullable Instant expiresAt, Instant now, String remedy) {
+        if (expiresAt == null || now.plus(WARNING_PERIOD).isBefore(expiresAt)) {
+            return null;
+        }
+        return Problem.info(
+                ProblemCode.SERVER_CERTIFICATE_EXPIRING,
+                "The server's certificate " + (now.isBefore(expiresAt) ? "expires" : "expired") + " at "
+                        + expiresAt.truncatedTo(ChronoUnit.SECONDS)
+                        + ". After that, clients that verify it cannot connect.",
+                remedy);
+    }
+}

@@ -1,0 +1,51 @@
+package org.haarbiter.agent.engine;
+
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.settings.Timing;
+
+/**
+ * How long an agent is patient with a server and its disk.
+ *
+ * @param probeTimeoutMillis the server counts as hung when it has answered nothing for so long, at least 100 ms
+ * @param busyTimeoutMillis the same for a server that gets processor time meanwhile, at least 100 ms
+ * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write has taken so long, at least 100 ms
+ * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
+ */
+public record ServerTimeouts(
+        int probeTimeoutMillis, int busyTimeoutMillis, int diskTimeoutMillis, int processPollIntervalMillis) {
+    /** A script or a KEYS of some seconds is a nuisance, and a switch because of it another. */
+    private static final int DEFAULT_BUSY_TIMEOUT_MILLIS = 10_000;
+
+    /** Checks the numbers; throws {@link IllegalArgumentException} with the offending value. */
+    public ServerTimeouts {
+        requireAtLeast("hung-millis", probeTimeoutMillis, 100);
+        requireAtLeast("busy-millis", busyTimeoutMillis, 100);
+        requireAtLeast("disk-millis", diskTimeoutMillis, 100);
+        requireAtLeast("watch-millis", processPollIntervalMillis, 1);
+    }
+
+    /** Reads {@code busy-millis} and {@code disk-millis}. The timing gives the rest. */
+    public static ServerTimeouts read(SettingsSection section, Timing timing) {
+        int probeTimeout = Math.max(100, timing.probeTimeoutMillis());
+        return new ServerTimeouts(
+                probeTimeout,
+                section.intAt(
+                        "busy-millis",
+                        Math.max(DEFAULT_BUSY_TIMEOUT_MILLIS, 4 * timing.probeTimeoutMillis()),
+                        100,
+                        600_000),
+                section.intAt("disk-millis", 4 * probeTimeout, 100, 600_000),
+                timing.processPollIntervalMillis());
+    }
+
+    /**
+     * Checks one number.
+     *
+     * @throws IllegalArgumentException with the setting's name and value if the value is less than the least
+     */
+    public static void requireAtLeast(String name, int value, int min) {
+        if (value < min) {
+            throw new IllegalArgumentException(name + ": " + value + " (must be at least " + min + ")");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+package org.haarbiter.agent.engine.disk;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Watches the directories that a server writes to besides its data directory, if they are on other disks. A directory that every
+ * commit needs gets a canary; the others are only checked for free space. Threads: any.
+ */
+public final class SecondaryDiskMonitor implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SecondaryDiskMonitor.class);
+    private static final long MIN_FREE_BYTES = 1 << 20;
+
+    private final Path dataDirectory;
+    private final int diskTimeoutMillis;
+    private final BooleanSupplier adopted;
+    private final Map<Path, DiskCanary> canaries = new ConcurrentSkipListMap<>();
+
+    private volatile List<Path> spaceChecked = List.of();
+
+    private volatile boolean closed;
+
+    /** Watches nothing before {@link #watch}, and writes nothing while {@code adopted} is false. */
+    public SecondaryDiskMonitor(Path dataDirectory, int diskTimeoutMillis, BooleanSupplier adopted) {
+        this.adopted = adopted;
+        this.dataDirectory = dataDirectory;
+        this.diskTimeoutMillis = diskTimeoutMillis;
+    }
+
+    /**
+     * Sets the directories that the server writes to; repeating the call changes nothing.
+     *
+     * @param critical the directories that every commit needs
+     * @param auxiliary the directories that only some work needs
+     */
+    public synchronized void watch(Set<Path> critical, Set<Path> auxiliary) {
+        spaceChecked = auxiliary.stream().filter(this::isOnOtherDisk).toList();
+        canaries.entrySet().removeIf(entry -> {
+            boolean removed = !critical.contains(entry.getKey());
+            if (removed) {
+                entry.getValue().close();
+            }
+            return removed;
+        });
+        for (Path directory : critical) {
+            if (!closed && !canaries.containsKey(directory) && isOnOtherDisk(directory)) {
+                DiskCanary canary = new DiskCanary(directory, diskTimeoutMillis, adopted);
+                canaries.put(directory, canary);
+                canary.start();
+            }
+        }
+    }
+
+    private boolean isOnOtherDisk(Path directory) {
+        try {
+            return Files.isDirectory(directory)
+                    && !Files.getAttribute(directory, "unix:dev").equals(Files.getAttribute(dataDirectory, "unix:dev"));
+        } catch (IOException | UnsupportedOperationException e) {
+            LOG.debug("looking on which disk {} is", directory, e);
+            return false;
+        }
+    }
+
+    /** The current fault of a disk that every commit needs; null if there is none. */
+    public DiskCanary.@Nullable DiskFailure failure() {
+        for (DiskCanary canary : canaries.values()) {
+            DiskCanary.DiskFailure failure = canary.failure();
+            if (failure != null) {
+                return failure;
+            }
+        }
+        return null;
+    }
+
+    /** The other disk problems. This reads tables of the operating system, so don't call it for every probe. */
+    public List<Problem> problems() {
+        List<Problem> found = new ArrayList<>();
+        // A canary that may not write there, as in a unit with few ReadWritePaths, leaves the room to be looked at.
+        canaries.forEach((directory, canary) -> {
+            if (canary.unavailable() != null) {
+                checkFreeSpace(directory, found);
+            }
+        });
+        spaceChecked.forEach(directory -> checkFreeSpace(directory, found));
+        return found;
+    }
+
+    private static void checkFreeSpace(Path directory, List<Problem> found) {
+        try {
+            if (Files.getFileStore(directory).getUsableSpace() < MIN_FREE_BYTES) {
+                found.add(Problem.warning(
+                        ProblemCode.DISK_FULL, "The disk of " + directory + " is full.", "Free space on that disk."));
+            }
+        } catch (IOException e) {
+            LOG.debug("looking how much room {} has", directory, e);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        closed = true;
+        canaries.values().forEach(DiskCanary::close);
+    }
+}

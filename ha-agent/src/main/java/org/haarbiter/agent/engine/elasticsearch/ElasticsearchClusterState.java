@@ -1,0 +1,189 @@
+package org.haarbiter.agent.engine.elasticsearch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cluster's state as one of its nodes has it.
+ *
+ * @param uuid the cluster's permanent identity
+ * @param incarnation the value that an agent wrote when the whole cluster had come up; empty if no agent has
+ * @param mismatch the stored difference from the primary; empty for none
+ * @param electedNodeId the id of the elected node; empty while there is none
+ * @param electedEphemeralId the ephemeral id of the elected node, which changes with each of its starts; empty while there is none
+ * @param term the term of the newest election that the node knows
+ * @param nodeNames the names of the nodes, by id
+ * @param readOnly true if the cluster refuses every write because of the block that agents set
+ * @param otherWriteBlock Elasticsearch's description of another block that refuses every write; empty for none
+ * @param recovered true if the cluster's metadata is there
+ * @param floodStageIndices indices that take no writes since a disk has passed the flood-stage watermark
+ * @param blockedIndices indices that refuse writes or reads for another reason, each with Elasticsearch's description of it
+ * @param unreadableIndices the blocked indices that refuse reads
+ */
+record ElasticsearchClusterState(
+        String uuid,
+        String incarnation,
+        String mismatch,
+        String electedNodeId,
+        String electedEphemeralId,
+        long term,
+        TreeMap<String, String> nodeNames,
+        boolean readOnly,
+        String otherWriteBlock,
+        boolean recovered,
+        TreeSet<String> floodStageIndices,
+        TreeMap<String, String> blockedIndices,
+        TreeSet<String> unreadableIndices) {
+
+    /** The setting in {@code _cluster/settings} that blocks every write. */
+    static final String READ_ONLY = "cluster.blocks.read_only";
+
+    /** The setting by which an operator may block every write, too. */
+    static final String READ_ONLY_ALLOW_DELETE = "cluster.blocks.read_only_allow_delete";
+
+    /** The setting for the incarnation. An agent sets it, and it vanishes with the last node: see {@link #INITIAL_RECOVERIES}. */
+    static final String INCARNATION = "cluster.metadata.ha_arbiter.incarnation";
+
+    /** The persistent setting for a difference from the primary. It outlives the agent that found it, and an election. */
+    static final String MISMATCH = "cluster.metadata.ha_arbiter.mismatch";
+
+    /**
+     * The setting by which a cluster starts fenced, since no setting in {@code elasticsearch.yml} refuses writes. If it is 0 in that
+     * file, no primary shard comes up until an agent has raised it.
+     */
+    static final String INITIAL_RECOVERIES = "cluster.routing.allocation.node_initial_primaries_recoveries";
+
+    private static final String BLOCK_NOT_RECOVERED = "1";
+    private static final String BLOCK_READ_ONLY = "6";
+    private static final String BLOCK_FLOOD_STAGE = "12";
+
+    /**
+     * The request path for the cluster's state. It asks for one index only, since the state of all indices may be large.
+     *
+     * @param index any index
+     */
+    static String path(String index) {
+        return "/_cluster/state/master_node,nodes,blocks,metadata/" + index
+                + "?local=true&ignore_unavailable=true&filter_path=cluster_uuid,master_node,nodes.*.name,nodes.*.ephemeral_id,"
+                + "blocks.global,blocks.indices.*.*.description,blocks.indices.*.*.levels,metadata.cluster_coordination.term";
+    }
+
+    /** The request path for the cluster's settings, which the state doesn't include. */
+    static final String SETTINGS_PATH =
+            "/_cluster/settings?local=true&flat_settings=true&filter_path=transient,persistent";
+
+    /**
+     * Reads the node's answers.
+     *
+     * @param settings null if the node doesn't report them, such as while no node is elected
+     * @param before the state that was known before; null for none
+     */
+    static ElasticsearchClusterState of(
+            JsonNode state, @Nullable JsonNode settings, @Nullable ElasticsearchClusterState before) {
+        String incarnation = settings == null
+                ? before == null ? "" : before.incarnation()
+                : settings.path("transient").path(INCARNATION).asText("");
+        String mismatch = settings == null
+                ? before == null ? "" : before.mismatch()
+                : settings.path("persistent").path(MISMATCH).asText("");
+        TreeMap<String, String> nodeNames = new TreeMap<>();
+        state.path("nodes")
+                .properties()
+                .forEach(node -> nodeNames.put(
+                        node.getKey(), node.getValue().path("name").asText()));
+        JsonNode blocks = state.path("blocks").path("global");
+        String otherWriteBlock = "";
+        for (Map.Entry<String, JsonNode> block : blocks.properties()) {
+            if (!List.of(BLOCK_NOT_RECOVERED, BLOCK_READ_ONLY).contains(block.getKey())
+                    && blocksLevel("write", block.getValue())) {
+                otherWriteBlock = block.getValue().path("description").asText(block.getKey());
+            }
+        }
+        TreeSet<String> floodStageIndices = new TreeSet<>();
+        TreeMap<String, String> blockedIndices = new TreeMap<>();
+        TreeSet<String> unreadableIndices = new TreeSet<>();
+        state.path("blocks")
+                .path("indices")
+                .properties()
+                .forEach(index -> index.getValue().properties().forEach(block -> {
+                    if (block.getKey().equals(BLOCK_FLOOD_STAGE)) {
+                        floodStageIndices.add(index.getKey());
+                    } else if (blocksLevel("write", block.getValue()) || blocksLevel("read", block.getValue())) {
+                        blockedIndices.put(
+                                index.getKey(),
+                                block.getValue().path("description").asText(block.getKey()));
+                    }
+                    if (blocksLevel("read", block.getValue())) {
+                        unreadableIndices.add(index.getKey());
+                    }
+                }));
+        String master = state.path("master_node").asText("");
+        return new ElasticsearchClusterState(
+                state.path("cluster_uuid").asText(""),
+                incarnation,
+                mismatch,
+                master.equals("null") ? "" : master,
+                state.path("nodes").path(master).path("ephemeral_id").asText(""),
+                state.path("metadata").path("cluster_coordination").path("term").asLong(0),
+                nodeNames,
+                blocks.has(BLOCK_READ_ONLY),
+                otherWriteBlock,
+                !blocks.has(BLOCK_NOT_RECOVERED),
+                floodStageIndices,
+                blockedIndices,
+                unreadableIndices);
+    }
+
+    /** True if either write block is set: the cluster's settings and aliases can't be changed then. */
+    boolean hasWriteBlock() {
+        return readOnly || !otherWriteBlock.isEmpty();
+    }
+
+    private static boolean blocksLevel(String operation, JsonNode block) {
+        for (JsonNode level : block.path("levels")) {
+            if (level.asText().equals(operation)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** The indices behind any of these aliases, from the answer to {@code _alias}. */
+    static TreeSet<String> indicesOf(List<String> aliasNames, JsonNode aliases) {
+        TreeSet<String> indices = new TreeSet<>();
+        aliases.properties().forEach(index -> {
+            if (aliasNames.stream()
+                    .anyMatch(name -> index.getValue().path("aliases").has(name))) {
+                indices.add(index.getKey());
+            }
+        });
+        return indices;
+    }
+
+    /** Which of these aliases let writes through, from the answer to {@code _alias}. */
+    static TreeSet<String> writableAliases(JsonNode aliases) {
+        TreeMap<String, List<Boolean>> flags = new TreeMap<>();
+        TreeSet<String> writable = new TreeSet<>();
+        aliases.properties()
+                .forEach(index -> index.getValue().path("aliases").properties().forEach(alias -> {
+                    JsonNode flag = alias.getValue().path("is_write_index");
+                    if (flag.asBoolean(false)) {
+                        writable.add(alias.getKey());
+                    }
+                    flags.computeIfAbsent(alias.getKey(), a -> new ArrayList<>())
+                            .add(!flag.isMissingNode());
+                }));
+        // An alias of one index only, with nothing said, lets them through.
+        flags.forEach((alias, explicit) -> {
+            if (explicit.size() == 1 && !explicit.get(0)) {
+                writable.add(alias);
+            }
+        });
+        return writable;
+    }
+}

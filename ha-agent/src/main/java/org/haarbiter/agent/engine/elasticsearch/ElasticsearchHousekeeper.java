@@ -1,0 +1,571 @@
+package org.haarbiter.agent.engine.elasticsearch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import org.haarbiter.agent.engine.CertificateExpiry;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.http.HttpClientException;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Does the work that no probe and no command may wait for, on a thread of its own. */
+final class ElasticsearchHousekeeper implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ElasticsearchHousekeeper.class);
+
+    private static final long CHECK_INTERVAL_NANOS = 10_000_000_000L;
+    private static final long RETRY_NANOS = 500_000_000;
+    private static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
+    private static final int MAX_PARTITIONS = 1_000;
+    private static final int MAX_INDEX_STATS = 20;
+    private static final int DEFAULT_RECOVERIES = 4;
+    private static final int MAX_LISTED_SHARDS = 3;
+    private static final int FORBIDDEN = 403;
+    private static final String ALLOCATION = "cluster.routing.allocation.enable";
+    private static final String DURABILITY = "index.translog.durability";
+
+    private final ElasticsearchSettings settings;
+    private final JsonHttpClient client;
+    private final ExecutorService executor;
+    private final AtomicBoolean busy = new AtomicBoolean();
+    private final Map<String, HostPort> addresses = new ConcurrentHashMap<>();
+    private volatile List<String> partitions = List.of();
+    private volatile List<Problem> problems = List.of();
+    private volatile List<Problem> blockers = List.of();
+    private volatile List<String> indexStats = List.of();
+    private volatile @Nullable ConsistencyCheck comparison;
+    private volatile String storedMismatch = "";
+    private volatile boolean shardsMissing;
+    private volatile String missingShards = "";
+    private volatile boolean diskFull;
+    private volatile String fullestDisk = "";
+    private volatile boolean closed;
+
+    /** The indices whose write block the agent has set and not yet removed. Only the upkeep thread uses it. */
+    private final TreeSet<String> blockedByAgent = new TreeSet<>();
+
+    // Only the observing thread uses these.
+    private long nextCheckNanos = System.nanoTime();
+    private long nextDiagnosisNanos = System.nanoTime();
+    private long nextStartupNanos = System.nanoTime();
+
+    ElasticsearchHousekeeper(ElasticsearchSettings settings, JsonHttpClient client) {
+        this.settings = settings;
+        this.client = client;
+        this.executor = Executors.newSingleThreadExecutor(task -> {
+            Thread thread = new Thread(task, "elasticsearch-upkeep");
+            thread.setDaemon(true);
+            return thread;
+        });
+    }
+
+    /** The request path for the aliases. It uses wildcards, since one missing name would turn the whole answer into an error. */
+    static String aliasPath(ElasticsearchSettings settings) {
+        return "/_alias/" + settings.aliases().stream().map(name -> name + "*").collect(Collectors.joining(","));
+    }
+
+    /** The ids of the checkpoint documents, as JSON strings; empty where none is known. */
+    String partitions() {
+        return String.join(",", partitions);
+    }
+
+    /** Where a node serves clients; null while that isn't known. */
+    @Nullable
+    HostPort addressOf(String id) {
+        return addresses.get(id);
+    }
+
+    /** The problems that the newest check has found. */
+    List<Problem> problems() {
+        ConsistencyCheck activeCheck = comparison;
+        Problem status = activeCheck == null ? null : activeCheck.status();
+        if (status == null) {
+            return problems;
+        }
+        List<Problem> all = new ArrayList<>(problems);
+        all.add(status);
+        return all;
+    }
+
+    /** The reasons why the cluster mustn't be promoted automatically, from the newest check and comparison. */
+    List<Problem> blockers(boolean writable) {
+        ConsistencyCheck activeCheck = comparison;
+        String mismatch = activeCheck == null ? storedMismatch : activeCheck.mismatch();
+        if (writable || mismatch.isEmpty()) {
+            return blockers;
+        }
+        List<Problem> all = new ArrayList<>(blockers);
+        all.add(Problem.warning(
+                ProblemCode.ES_INDEX_MISMATCH,
+                "This cluster differs from the primary and is not promoted automatically: " + mismatch + ".",
+                "Give the index the mapping, aliases and documents that it has on the primary."));
+        return all;
+    }
+
+    /** Figures on the indices' contents, from the newest check. */
+    List<String> indexStats() {
+        return indexStats;
+    }
+
+    /**
+     * The primary shards that have no node, as text to append to a sentence about missing shards; empty until they are known.
+     *
+     * @param missing whether any shards are missing now
+     */
+    String missingShards(boolean missing) {
+        shardsMissing = missing;
+        missingShards = missing ? missingShards : "";
+        return missingShards;
+    }
+
+    /** The node with the fullest disk, as text to append when a full disk blocks writes; empty until it is known. */
+    String fullestDisk(boolean full) {
+        diskFull = full;
+        fullestDisk = full ? fullestDisk : "";
+        return fullestDisk;
+    }
+
+    /** The cluster's priority: 0 while a cluster that has come back isn't known to hold the primary's data. */
+    int priority() {
+        ConsistencyCheck activeCheck = comparison;
+        return activeCheck == null || activeCheck.passed() ? Observation.DEFAULT_PRIORITY : 0;
+    }
+
+    /** Starts comparing this cluster with the primary. Repeating the call changes nothing. */
+    synchronized void startComparison(HostPort primary) {
+        ConsistencyCheck before = comparison;
+        if (before != null && before.primary().equals(primary)) {
+            return;
+        }
+        stopComparison();
+        comparison = new ConsistencyCheck(settings, client, primary, () -> storedMismatch);
+    }
+
+    /** Ends the comparison and drops its result, which is void once the cluster takes writes, is fenced or was restarted. */
+    synchronized void stopComparison() {
+        ConsistencyCheck before = comparison;
+        comparison = null;
+        if (before != null) {
+            before.stop();
+        }
+    }
+
+    /** Takes in a probe, and starts a check if one is due. Called on the observing thread. */
+    void onProbe(ElasticsearchProbe.NodeProcess node, ElasticsearchClusterState state, boolean adopted) {
+        storedMismatch = state.mismatch();
+        addresses.keySet().retainAll(state.nodeNames().keySet());
+        boolean addressesMissing =
+                !addresses.keySet().containsAll(state.nodeNames().keySet());
+        boolean needsDiagnosis = (shardsMissing && missingShards.isEmpty()) || (diskFull && fullestDisk.isEmpty());
+        long nanos = System.nanoTime();
+        if (nanos - (needsDiagnosis ? nextDiagnosisNanos : nextCheckNanos) < 0) {
+            return;
+        }
+        boolean elected = state.electedNodeId().equals(node.id());
+        if (adopted && elected && state.incarnation().isEmpty()) {
+            // It must be brought up first, on the same thread.
+            return;
+        }
+        if (submit("checking the cluster", () -> check(elected))) {
+            nextCheckNanos = nanos
+                    + (addressesMissing || (elected && partitions.isEmpty()) ? RETRY_NANOS : CHECK_INTERVAL_NANOS);
+            nextDiagnosisNanos = nanos + RETRY_NANOS;
+        }
+    }
+
+    private void check(boolean elected) throws HttpClientException {
+        JsonNode nodes = request("GET", "/_nodes/http?timeout=1s&filter_path=nodes.*.http.publish_address", "");
+        nodes.path("nodes").properties().forEach(node -> {
+            String published = node.getValue().at("/http/publish_address").asText("");
+            String address = published.substring(published.lastIndexOf('/') + 1);
+            try {
+                addresses.put(node.getKey(), HostPort.parse(address));
+            } catch (IllegalArgumentException e) {
+                LOG.warn("node {} publishes the address {}: {}", node.getKey(), published, e.getMessage());
+            }
+        });
+        if (!elected) {
+            problems = List.of();
+            return;
+        }
+        if (shardsMissing) {
+            missingShards = describeUnassignedShards();
+        }
+        if (diskFull) {
+            fullestDisk = describeFullestDisk();
+        }
+        List<Problem> found = new ArrayList<>();
+        JsonNode nodeSettings =
+                request("GET", "/_nodes?timeout=1s&flat_settings=true&filter_path=nodes.*.name,nodes.*.settings", "");
+        nodeSettings.path("nodes").properties().forEach(node -> {
+            String value = node.getValue()
+                    .path("settings")
+                    .path(ElasticsearchClusterState.INITIAL_RECOVERIES)
+                    .asText("");
+            if (!value.equals("0")) {
+                found.add(Problem.warning(
+                        ProblemCode.STARTS_WRITABLE,
+                        "Node " + node.getValue().path("name").asText(node.getKey()) + " does not start fenced.",
+                        "Write '" + ElasticsearchClusterState.INITIAL_RECOVERIES + ": 0' into its elasticsearch.yml."));
+            }
+        });
+        JsonNode aliases = request("GET", aliasPath(settings), "");
+        TreeSet<String> existingAliases = new TreeSet<>();
+        aliases.forEach(index -> index.path("aliases").fieldNames().forEachRemaining(existingAliases::add));
+        for (String alias : settings.aliases()) {
+            if (!existingAliases.contains(alias)) {
+                found.add(Problem.warning(
+                        ProblemCode.ES_ALIAS_MISSING,
+                        "The alias " + alias + ", through which clients must write, does not exist.",
+                        "Create it with POST _aliases, or correct server.aliases in the agent's settings."));
+            }
+        }
+        checkAllocation(found);
+        Problem expiry = CertificateExpiry.problem(
+                client.certificateExpiry(settings.address()),
+                Instant.now(),
+                "Renew the file of xpack.security.http.ssl.certificate. Nodes reload it automatically.");
+        if (expiry != null) {
+            found.add(expiry);
+        }
+        if (settings.secure() && settings.user() != null && settings.ca() == null) {
+            found.add(Problem.warning(
+                    ProblemCode.CONNECTION_NOT_SECURE,
+                    "The agent sends its password unencrypted, also to the group's other clusters.",
+                    "Enable HTTPS on all nodes, and set server.ca-file in the agents' settings."));
+        }
+        // First, since without its partitions the cluster has no position, and nobody promotes it.
+        blockers = checkDurability();
+        partitions = readPartitions(found);
+        indexStats = readIndexStats(aliases, found);
+        problems = List.copyOf(found);
+    }
+
+    /** Reports restricted shard allocation. A rolling restart may leave it behind, and it shows only when nodes are lost. */
+    private void checkAllocation(List<Problem> found) throws HttpClientException {
+        JsonNode clusterSettings =
+                request("GET", "/_cluster/settings?flat_settings=true&filter_path=persistent,transient", "");
+        for (String scope : List.of("transient", "persistent")) {
+            String enabled = clusterSettings.path(scope).path(ALLOCATION).asText("all");
+            if (!enabled.equals("all")) {
+                found.add(Problem.warning(
+                        ProblemCode.UNSAFE_SERVER_SETTING,
+                        ALLOCATION + " is " + enabled
+                                + " (must be all). The shards of a lost node would not be reallocated.",
+                        "Run PUT _cluster/settings {\"" + scope + "\":{\"" + ALLOCATION
+                                + "\":null}} on this cluster."));
+            }
+        }
+    }
+
+    /** One problem for each index that loses acknowledged writes in a crash, though the checkpoint says that they are applied. */
+    private List<Problem> checkDurability() throws HttpClientException {
+        JsonNode response;
+        try {
+            response = request(
+                    "GET",
+                    "/" + String.join(",", settings.aliases()) + "," + settings.checkpointIndex() + "/_settings/"
+                            + DURABILITY + "?flat_settings=true&ignore_unavailable=true",
+                    "");
+        } catch (HttpClientException e) {
+            if (e.status() != FORBIDDEN) {
+                throw e;
+            }
+            return List.of(Problem.warning(
+                    ProblemCode.MISSING_PRIVILEGES,
+                    "The agent may not read " + DURABILITY + " of its indices: " + e.getMessage() + ".",
+                    "Grant the agent's role the privileges that elasticsearch.md lists."));
+        }
+        List<Problem> found = new ArrayList<>();
+        response.properties().forEach(index -> {
+            String durability =
+                    index.getValue().path("settings").path(DURABILITY).asText("request");
+            if (!durability.equalsIgnoreCase("request")) {
+                found.add(Problem.warning(
+                        ProblemCode.UNSAFE_SERVER_SETTING,
+                        DURABILITY + " of index " + index.getKey() + " is " + durability
+                                + " (must be request). A crash would lose acknowledged writes.",
+                        "Run PUT " + index.getKey() + "/_settings {\"" + DURABILITY
+                                + "\":\"request\"} on this cluster."));
+            }
+        });
+        return List.copyOf(found);
+    }
+
+    /** The counts of each index behind the aliases, which can be compared with another cluster's. */
+    private List<String> readIndexStats(JsonNode aliases, List<Problem> found) {
+        TreeSet<String> indices = ElasticsearchClusterState.indicesOf(settings.aliases(), aliases);
+        if (indices.isEmpty()) {
+            return List.of();
+        }
+        JsonNode stats;
+        try {
+            stats = request(
+                    "GET",
+                    "/" + String.join(",", indices)
+                            + "/_stats/docs?level=shards&filter_path=indices.*.primaries.docs.count,"
+                            + "indices.*.shards.*.routing.primary,indices.*.shards.*.seq_no",
+                    "");
+        } catch (HttpClientException e) {
+            found.add(Problem.warning(
+                    ProblemCode.ES_INDEX_STATS_UNAVAILABLE,
+                    "The agent cannot read the statistics of the indices: " + e.getMessage() + ".",
+                    "Check the cluster's health and the privileges of the agent's role."));
+            return List.of();
+        }
+        String timestampSuffix = " (counted at " + Instant.now().truncatedTo(ChronoUnit.SECONDS) + ")";
+        List<String> messages = new ArrayList<>();
+        long omittedDocuments = 0;
+        int omitted = 0;
+        for (Map.Entry<String, JsonNode> index : stats.path("indices").properties()) {
+            long documents = index.getValue().at("/primaries/docs/count").asLong();
+            if (messages.size() >= MAX_INDEX_STATS) {
+                omitted++;
+                omittedDocuments += documents;
+                continue;
+            }
+            long operations = 0;
+            long unreplicated = 0;
+            for (JsonNode copies : index.getValue().path("shards")) {
+                for (JsonNode copy : copies) {
+                    if (copy.at("/routing/primary").asBoolean()) {
+                        long maxSeqNo = copy.at("/seq_no/max_seq_no").asLong(-1);
+                        operations += maxSeqNo + 1;
+                        unreplicated +=
+                                maxSeqNo - copy.at("/seq_no/global_checkpoint").asLong(maxSeqNo);
+                    }
+                }
+            }
+            messages.add("index " + index.getKey() + ": " + documents + " documents that its last refresh has shown, "
+                    + operations + " operations by sequence numbers, " + unreplicated
+                    + " of them not in all copies yet" + timestampSuffix);
+        }
+        if (omitted > 0) {
+            messages.add(omitted + " further indices: " + omittedDocuments + " documents" + timestampSuffix);
+        }
+        return messages;
+    }
+
+    private String describeUnassignedShards() throws HttpClientException {
+        List<String> found = new ArrayList<>();
+        JsonNode shards;
+        try {
+            shards = request("GET", "/_cat/shards?format=json&h=index,shard,prirep,state,unassigned.reason", "");
+        } catch (HttpClientException e) {
+            if (e.kind() != HttpClientException.Kind.TOO_LONG) {
+                throw e;
+            }
+            LOG.debug("there are too many shards to name those without a node", e);
+            return "";
+        }
+        for (JsonNode shard : shards) {
+            if (shard.path("prirep").asText().equals("p")
+                    && shard.path("state").asText().equals("UNASSIGNED")) {
+                found.add("shard " + shard.path("shard").asText() + " of "
+                        + shard.path("index").asText() + ", "
+                        + shard.path("unassigned.reason").asText());
+            }
+        }
+        String more = found.size() > MAX_LISTED_SHARDS ? " and " + (found.size() - MAX_LISTED_SHARDS) + " more" : "";
+        return found.isEmpty()
+                ? ""
+                : ": " + String.join("; ", found.subList(0, Math.min(MAX_LISTED_SHARDS, found.size()))) + more;
+    }
+
+    private String describeFullestDisk() throws HttpClientException {
+        String found = "";
+        double minFreeRatio = 1;
+        JsonNode stats = request("GET", "/_nodes/stats/fs?timeout=1s&filter_path=nodes.*.name,nodes.*.fs.data", "");
+        for (JsonNode node : stats.path("nodes")) {
+            for (JsonNode disk : node.path("fs").path("data")) {
+                long total = disk.path("total_in_bytes").asLong(0);
+                long available = disk.path("available_in_bytes").asLong(0);
+                if (total > 0 && (double) available / total <= minFreeRatio) {
+                    minFreeRatio = (double) available / total;
+                    found = String.format(
+                            Locale.ROOT,
+                            "; fullest is that of node %s, %s: %d MB of %d MB left",
+                            node.path("name").asText(),
+                            disk.path("path").asText(),
+                            available >> 20,
+                            total >> 20);
+                }
+            }
+        }
+        return found;
+    }
+
+    private List<String> readPartitions(List<Problem> found) {
+        try {
+            JsonNode hits = request(
+                    "GET",
+                    "/" + settings.checkpointIndex() + "/_search?preference=_local&size=" + MAX_PARTITIONS
+                            + "&_source=false&filter_path=hits.hits._id",
+                    "");
+            List<String> ids = new ArrayList<>();
+            hits.at("/hits/hits").forEach(hit -> ids.add(hit.path("_id").toString()));
+            return List.copyOf(ids);
+        } catch (HttpClientException e) {
+            found.add(Problem.warning(
+                    ProblemCode.ES_CHECKPOINT_UNREADABLE,
+                    "The agent cannot read the stream's checkpoints from " + settings.checkpointIndex() + ": "
+                            + e.getMessage() + ".",
+                    "Check that the index exists and that the agent's role may read it."));
+            return partitions;
+        }
+    }
+
+    /**
+     * Brings the cluster up after all nodes were down at once: closes it first, then lets its shards come up. Called on the observing
+     * thread of the elected node's agent, and only after adoption.
+     *
+     * @param inService true if shards are already active: no agent has seen the cluster before, or nothing held them back. The cluster
+     *     isn't closed then
+     */
+    void startShards(ElasticsearchClusterState state, boolean inService) {
+        long nanos = System.nanoTime();
+        // The agents' own order is taken back below, where nothing can be written yet.
+        boolean possible = state.otherWriteBlock().isEmpty() && !(inService && state.readOnly());
+        if (!possible || nanos - nextStartupNanos < 0) {
+            return;
+        }
+        boolean submitted = submit("bringing the cluster up", () -> {
+            JsonNode stored = request(
+                    "GET",
+                    "/_cluster/settings?include_defaults=true&filter_path=*."
+                            + ElasticsearchClusterState.INITIAL_RECOVERIES + ",transient."
+                            + ElasticsearchClusterState.INCARNATION,
+                    "");
+            if (!setting(stored, "transient", ElasticsearchClusterState.INCARNATION)
+                    .isMissingNode()) {
+                // The probe was older than the previous attempt, and the cluster may have been promoted since.
+                return;
+            }
+            if (!inService) {
+                if (state.readOnly()) {
+                    // Under it nothing else could be changed, and nothing can be written while no shard is there.
+                    put("/_cluster/settings", ElasticsearchOperations.readOnlyBody(false));
+                }
+                ElasticsearchOperations.setAliasesWritable(
+                        settings, client, false, System.nanoTime() + REQUEST_TIMEOUT_NANOS);
+                rejectPendingWrites(state);
+            }
+            put(
+                    "/_cluster/settings",
+                    "{\"transient\":{\"" + ElasticsearchClusterState.INCARNATION + "\":\"" + state.electedEphemeralId()
+                            + "\"" + recoveriesSetting(stored) + "}}");
+            LOG.info(
+                    "{}",
+                    inService
+                            ? "the cluster is known from now on"
+                            : "the cluster's shards may come up, closed to clients");
+        });
+        if (submitted) {
+            nextStartupNanos = nanos + RETRY_NANOS;
+        }
+    }
+
+    /**
+     * Rejects the writes that wait for a shard; once refused, they are gone. They found their index through an alias that was open then,
+     * and would be admitted as soon as the shard is there.
+     */
+    private void rejectPendingWrites(ElasticsearchClusterState state) throws HttpClientException {
+        TreeSet<String> indices =
+                ElasticsearchClusterState.indicesOf(settings.aliases(), request("GET", aliasPath(settings), ""));
+        // An operator's block must stay.
+        indices.removeAll(state.blockedIndices().keySet());
+        blockedByAgent.addAll(indices);
+        if (blockedByAgent.isEmpty()) {
+            return;
+        }
+        String indexList = String.join(",", blockedByAgent);
+        put("/" + indexList + "/_block/write", "");
+        put("/" + indexList + "/_settings", "{\"index.blocks.write\":null}");
+        blockedByAgent.clear();
+    }
+
+    /** The JSON member, with a leading comma, that lets primary shards start; empty if the operator's own setting does that already. */
+    private static String recoveriesSetting(JsonNode stored) {
+        int persistent = setting(stored, "persistent", ElasticsearchClusterState.INITIAL_RECOVERIES)
+                .asInt(0);
+        if (setting(stored, "transient", ElasticsearchClusterState.INITIAL_RECOVERIES)
+                        .asInt(persistent)
+                > 0) {
+            return "";
+        }
+        // Stored even if this node's own value would do: the next elected node may have 0 in its file.
+        int nodeDefault = setting(stored, "defaults", ElasticsearchClusterState.INITIAL_RECOVERIES)
+                .asInt(0);
+        return ",\"" + ElasticsearchClusterState.INITIAL_RECOVERIES + "\":"
+                + (nodeDefault > 0 ? nodeDefault : DEFAULT_RECOVERIES);
+    }
+
+    private static JsonNode setting(JsonNode stored, String scope, String name) {
+        return stored.at("/" + scope + "/" + name.replace('.', '/'));
+    }
+
+    private void put(String path, String body) throws HttpClientException {
+        ElasticsearchOperations.put(settings, client, path, body, System.nanoTime() + REQUEST_TIMEOUT_NANOS);
+    }
+
+    private JsonNode request(String method, String path, String body) throws HttpClientException {
+        return client.request(settings.address(), method, path, body, System.nanoTime() + REQUEST_TIMEOUT_NANOS);
+    }
+
+    /** A task that consists of requests. */
+    @FunctionalInterface
+    private interface Task {
+        void run() throws HttpClientException;
+    }
+
+    /**
+     * Starts the work on the upkeep thread.
+     *
+     * @return false if other work is under way
+     */
+    private boolean submit(String description, Task action) {
+        if (closed || !busy.compareAndSet(false, true)) {
+            return false;
+        }
+        try {
+            executor.execute(() -> {
+                try {
+                    action.run();
+                } catch (HttpClientException e) {
+                    LOG.warn("{}: {}", description, e.getMessage());
+                } catch (RuntimeException e) {
+                    LOG.error("{}: a fault in the agent itself", description, e);
+                } finally {
+                    busy.set(false);
+                }
+            });
+            return true;
+        } catch (RejectedExecutionException e) {
+            busy.set(false);
+            return false;
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        stopComparison();
+        executor.shutdownNow();
+    }
+}

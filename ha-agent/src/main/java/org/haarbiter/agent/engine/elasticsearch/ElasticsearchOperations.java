@@ -1,0 +1,488 @@
+package org.haarbiter.agent.engine.elasticsearch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeSet;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.common.http.HttpClientException;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries out commands. A cluster is closed to clients by leaving their aliases without a write index. That is one change of the
+ * cluster's state, and the cluster keeps it. It doesn't hold up the stream's consumer, which writes to the indices behind the
+ * aliases. A fence adds the block that refuses every write.
+ */
+final class ElasticsearchOperations {
+    private static final Logger LOG = LoggerFactory.getLogger(ElasticsearchOperations.class);
+    private static final long POLL_NANOS = 3_000_000;
+    private static final int FORBIDDEN = 403;
+    private static final String WRITE_INDEX = "is_write_index";
+    private static final Pattern NUMBER = Pattern.compile("[0-9]+");
+
+    /** The longest index name that Elasticsearch accepts, in bytes. */
+    private static final int MAX_NAME_BYTES = 255;
+
+    /**
+     * The request bodies that lift an operator's write block. Each has one setting: under the block, OpenSearch takes no request with
+     * two.
+     */
+    private static final List<String> CLEAR_OPERATOR_BLOCK = List.of(
+            "{\"persistent\":{\"" + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + "\":null}}",
+            "{\"transient\":{\"" + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + "\":null}}");
+
+    /** Orders index names as rollovers create them. */
+    static final Comparator<String> OLDEST_FIRST = Comparator.comparing(ElasticsearchOperations::numericSortKey);
+
+    private static final long MIN_TIMEOUT_NANOS = 100_000_000;
+
+    private final ElasticsearchSettings settings;
+    private final JsonHttpClient client;
+    private final ElasticsearchProbe probe;
+    private final ElasticsearchHousekeeper housekeeper;
+    private final ExitHandler exitHandler;
+
+    ElasticsearchOperations(
+            ElasticsearchSettings settings,
+            JsonHttpClient client,
+            ElasticsearchProbe probe,
+            ElasticsearchHousekeeper housekeeper,
+            ExitHandler exitHandler) {
+        this.settings = settings;
+        this.client = client;
+        this.probe = probe;
+        this.housekeeper = housekeeper;
+        this.exitHandler = exitHandler;
+    }
+
+    /** The request body that sets or lifts the block on every write. */
+    static String readOnlyBody(boolean enabled) {
+        return "{\"persistent\":{\"" + ElasticsearchClusterState.READ_ONLY + "\":" + (enabled ? "true" : "null") + "}}";
+    }
+
+    /**
+     * Opens or closes all aliases in one step.
+     *
+     * @throws HttpClientException where it isn't known that every node has heard of it
+     */
+    static void setAliasesWritable(
+            ElasticsearchSettings settings, JsonHttpClient client, boolean writable, long deadline)
+            throws HttpClientException {
+        setAliasesWritable(
+                settings,
+                client,
+                client.request(settings.address(), "GET", ElasticsearchHousekeeper.aliasPath(settings), "", deadline),
+                writable,
+                deadline);
+    }
+
+    private static void setAliasesWritable(
+            ElasticsearchSettings settings, JsonHttpClient client, JsonNode aliases, boolean writable, long deadline)
+            throws HttpClientException {
+        ObjectNode request = JsonNodeFactory.instance.objectNode();
+        ArrayNode actions = request.putArray("actions");
+        List<String> changed = new ArrayList<>();
+        for (String alias : settings.aliases()) {
+            for (String index : indicesToChange(alias, aliases, writable)) {
+                // An add action replaces the whole alias, so it must repeat the filter, the routing and is_hidden.
+                ObjectNode add = actions.addObject().putObject("add");
+                aliases.path(index)
+                        .path("aliases")
+                        .path(alias)
+                        .properties()
+                        .forEach(property -> add.set(property.getKey(), property.getValue()));
+                add.put("index", index).put("alias", alias).put(WRITE_INDEX, writable);
+                changed.add(alias + " on " + index);
+            }
+        }
+        if (actions.isEmpty()) {
+            if (writable) {
+                throw HttpClientException.rejected(404, "none of the aliases " + settings.aliases() + " is there");
+            }
+            return;
+        }
+        // A node that hasn't heard of it yet only turns clients away a little longer.
+        String description = WRITE_INDEX + "=" + writable + " for alias " + String.join(", ", changed);
+        updateClusterState(settings, client, "POST", "/_aliases", request.toString(), description, !writable, deadline);
+    }
+
+    /** The indices whose {@code is_write_index} must be set to open or close an alias; empty if the alias doesn't exist. */
+    private static List<String> indicesToChange(String alias, JsonNode aliases, boolean writable) {
+        List<String> indices = new ArrayList<>(ElasticsearchClusterState.indicesOf(List.of(alias), aliases));
+        indices.sort(OLDEST_FIRST);
+        // Indices that are closed already are left alone: an archived index may be read-only, and would reject the
+        // whole request.
+        List<String> writeIndices = indices.stream()
+                .filter(index -> aliases.path(index)
+                        .path("aliases")
+                        .path(alias)
+                        .path(WRITE_INDEX)
+                        .asBoolean(!writable))
+                .toList();
+        // After a rollover the newest index takes the writes. Closing it again confirms that every node has the change.
+        return writeIndices.isEmpty() && !indices.isEmpty() ? List.of(indices.get(indices.size() - 1)) : writeIndices;
+    }
+
+    /** The sort key that orders index names by their numbers: a rollover of {@code orders-1} makes {@code orders-000002}. */
+    private static String numericSortKey(String index) {
+        return NUMBER.matcher(index)
+                .replaceAll(number -> "0".repeat(MAX_NAME_BYTES - number.group().length()) + number.group());
+    }
+
+    /**
+     * Sends a change of the cluster's state, and logs it.
+     *
+     * @param description the change, for the log
+     * @param requireAck true if every node must have heard of the change in time
+     */
+    private static void updateClusterState(
+            ElasticsearchSettings settings,
+            JsonHttpClient client,
+            String method,
+            String path,
+            String body,
+            String description,
+            boolean requireAck,
+            long deadline)
+            throws HttpClientException {
+        long timeoutMillis = Math.max(1, (deadline - System.nanoTime()) / 1_000_000);
+        JsonNode response;
+        try {
+            response = client.request(
+                    settings.address(),
+                    method,
+                    path + "?timeout=" + timeoutMillis + "ms&master_timeout=" + timeoutMillis + "ms",
+                    body,
+                    deadline);
+        } catch (HttpClientException e) {
+            if (e.kind() != HttpClientException.Kind.REFUSED) {
+                LOG.info("may have changed the cluster: {} {} {}: {}", method, path, description, e.getMessage());
+            }
+            throw e;
+        }
+        LOG.info("changed the cluster: {} {} {}", method, path, description);
+        if (requireAck && !response.path("acknowledged").asBoolean()) {
+            throw HttpClientException.timeout("not every node has heard of " + method + " " + path + " in time");
+        }
+    }
+
+    /** Changes settings of the cluster or of indices, and logs that. */
+    static void put(ElasticsearchSettings settings, JsonHttpClient client, String path, String body, long deadline)
+            throws HttpClientException {
+        updateClusterState(settings, client, "PUT", path, body, body, false, deadline);
+    }
+
+    void fence(long minDeadline, GracePeriod gracePeriod) throws EngineException {
+        ElasticsearchProbe.NodeProcess node = probe.monitor().requireKnown("fencing");
+        if (node.process().pollExit() != null) {
+            return;
+        }
+        ElasticsearchClusterState state = probe.cluster();
+        if (!probe.isElected()) {
+            if (state != null && state.readOnly()) {
+                return;
+            }
+            // Of a cluster that has nobody elected, or of a node that hangs.
+            exitHandler.kill(
+                    node.process(), "its cluster must take no writes, and it can't be told so: node " + node.name());
+            return;
+        }
+        String problem = "";
+        long start = System.nanoTime();
+        boolean aliasesFenced = false;
+        boolean forbidden = false;
+        long deadline = minDeadline;
+        while (System.nanoTime() - deadline < 0) {
+            try {
+                if (forbidden) {
+                    ElasticsearchClusterState current = fetchState(deadline);
+                    if (current.readOnly()) {
+                        // Under the order nothing can be changed, and it can't be given again.
+                        housekeeper.stopComparison();
+                        return;
+                    }
+                    // A person's order gives way to the agents' own: its end would open what is behind it.
+                    for (String body : current.otherWriteBlock().isEmpty() ? List.<String>of() : CLEAR_OPERATOR_BLOCK) {
+                        put(settings, client, "/_cluster/settings", body, deadline);
+                    }
+                    forbidden = false;
+                }
+                if (!aliasesFenced) {
+                    setAliasesWritable(settings, client, false, deadline);
+                    aliasesFenced = true;
+                }
+                updateClusterState(
+                        settings,
+                        client,
+                        "PUT",
+                        "/_cluster/settings",
+                        readOnlyBody(true),
+                        readOnlyBody(true),
+                        true,
+                        deadline);
+                housekeeper.stopComparison();
+                LOG.info("fenced in {} ms", (System.nanoTime() - start) / 1_000_000);
+                return;
+            } catch (HttpClientException e) {
+                problem = String.valueOf(e.getMessage());
+                if (node.process().pollExit() != null) {
+                    return;
+                }
+                if (e.status() == FORBIDDEN) {
+                    forbidden = true;
+                    LockSupport.parkNanos(POLL_NANOS);
+                }
+            }
+            deadline = Math.max(minDeadline, System.nanoTime() + gracePeriod.remainingNanos());
+        }
+        probe.monitor().writability().throwIfFenced(problem);
+        exitHandler.kill(node.process(), "the cluster couldn't be told in time to take no writes: " + problem);
+    }
+
+    /** Fetches the cluster's state anew: the last probe may be older than the block that is in the way. */
+    private ElasticsearchClusterState fetchState(long deadline) throws HttpClientException {
+        return ElasticsearchClusterState.of(
+                client.request(
+                        settings.address(),
+                        "GET",
+                        ElasticsearchClusterState.path(settings.checkpointIndex()),
+                        "",
+                        deadline),
+                null,
+                probe.cluster());
+    }
+
+    /**
+     * Refuses new writes, without waiting for those under way. Clients put a write into the stream before they send it here. So from now
+     * on the stream's end includes all that this cluster may still acknowledge.
+     *
+     * @return the updated observation; null if there was none before
+     */
+    @Nullable
+    Observation drain(long deadline) throws EngineException {
+        String operation = "refusing new writes";
+        requireElected(operation);
+        // Where it fails, writes are open again.
+        probe.monitor().writability().beginEnablingWrites();
+        try {
+            disableWritesUnlessFenced(deadline);
+            Observation before = probe.monitor().last();
+            return before == null ? null : before.asReadOnly();
+        } catch (HttpClientException e) {
+            try {
+                setAliasesWritable(settings, client, true, System.nanoTime() + 1_000_000_000);
+            } catch (HttpClientException rollbackFailure) {
+                throw new EngineException(
+                        operation + ": " + e.getMessage() + "; they couldn't be opened again: "
+                                + rollbackFailure.getMessage(),
+                        e);
+            }
+            throw new EngineException(operation + ": " + e.getMessage() + "; writes are open again", e);
+        } finally {
+            probe.monitor().writability().endEnablingWrites();
+        }
+    }
+
+    /** A drain that outlasts the lease is followed by a fence. Under its block no alias can be changed, and none needs to be. */
+    private void disableWritesUnlessFenced(long deadline) throws HttpClientException {
+        try {
+            setAliasesWritable(settings, client, false, deadline);
+        } catch (HttpClientException e) {
+            if (e.status() != FORBIDDEN || !fetchState(deadline).readOnly()) {
+                throw e;
+            }
+        }
+    }
+
+    /** Waits until all writes that were admitted before this call have ended on the nodes. */
+    private void awaitInFlightWrites(long deadline) throws HttpClientException {
+        TreeSet<String> pending = inFlightWrites(deadline);
+        while (!pending.isEmpty()) {
+            if (System.nanoTime() - deadline >= 0) {
+                throw HttpClientException.timeout(pending.size() + " writes are still under way");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+            pending.retainAll(inFlightWrites(deadline));
+        }
+    }
+
+    /** The writes that are under way, by their tasks. */
+    private TreeSet<String> inFlightWrites(long deadline) throws HttpClientException {
+        JsonNode tasks = client.request(
+                settings.address(),
+                "GET",
+                "/_tasks?actions=indices:data/write/*&timeout=1s&filter_path=node_failures.type,nodes.*.tasks.*.id",
+                "",
+                deadline);
+        if (tasks.path("node_failures").size() > 0) {
+            throw HttpClientException.timeout("not every node says which writes are under way");
+        }
+        TreeSet<String> ids = new TreeSet<>();
+        for (JsonNode node : tasks.path("nodes")) {
+            node.path("tasks").fieldNames().forEachRemaining(ids::add);
+        }
+        return ids;
+    }
+
+    void seal(long deadline) throws EngineException {
+        requireElected("ending what is under way");
+        ElasticsearchClusterState state = probe.cluster();
+        if (state != null && state.readOnly()) {
+            try {
+                awaitInFlightWrites(deadline);
+            } catch (HttpClientException e) {
+                throw new EngineException("ending what is under way: " + e.getMessage(), e);
+            }
+        }
+        probe.markSealed();
+    }
+
+    void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
+        String operation = "opening writes";
+        requireElected(operation);
+        // Releasing the shards closes the aliases, so it must come first.
+        while (probe.shardsHeld()) {
+            if (System.nanoTime() - deadline >= 0) {
+                throw new EngineException(operation + ": the cluster's shards have not been started yet");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        probe.monitor().writability().beginEnablingWrites();
+        try {
+            ElasticsearchClusterState state = probe.cluster();
+            if (state != null && state.readOnly()) {
+                // The stream's consumer may have something to add.
+                clearReadOnly(operation, deadline);
+            }
+            awaitApplied(request.targetPosition(), deadline);
+            if (!leaseValid.getAsBoolean()) {
+                throw new EngineException(
+                        "writes stay closed: the permission of epoch " + request.epoch() + " has run out");
+            }
+            JsonNode aliases = probe.aliases();
+            if (aliases == null) {
+                setAliasesWritable(settings, client, true, deadline);
+            } else {
+                // All clients wait for this one request.
+                setAliasesWritable(settings, client, aliases, true, deadline);
+            }
+        } catch (HttpClientException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        } finally {
+            probe.monitor().writability().endEnablingWrites();
+        }
+        housekeeper.stopComparison();
+        probe.setSource(null, true);
+    }
+
+    /** Removes the stored difference from a cluster that an operator has promoted despite it. */
+    void finishPromotion(long deadline) throws EngineException {
+        ElasticsearchClusterState state = probe.cluster();
+        if (state != null && !state.mismatch().isEmpty()) {
+            try {
+                put(settings, client, "/_cluster/settings", ConsistencyCheck.mismatchSettingBody(""), deadline);
+            } catch (HttpClientException e) {
+                throw new EngineException("removing " + ElasticsearchClusterState.MISMATCH + ": " + e.getMessage(), e);
+            }
+        }
+    }
+
+    /**
+     * Lifts the agents' write block. Throws if aliases are open: they can't be changed under the block, and lifting it would admit
+     * clients at once.
+     */
+    private void clearReadOnly(String operation, long deadline) throws EngineException, HttpClientException {
+        JsonNode aliases =
+                client.request(settings.address(), "GET", ElasticsearchHousekeeper.aliasPath(settings), "", deadline);
+        TreeSet<String> writable = ElasticsearchClusterState.writableAliases(aliases);
+        writable.retainAll(settings.aliases());
+        if (!writable.isEmpty()) {
+            throw new EngineException(operation + ": " + ElasticsearchClusterState.READ_ONLY
+                    + " holds, and behind it the aliases " + writable
+                    + " are open: stop their clients, set " + ElasticsearchClusterState.READ_ONLY
+                    + " to null and is_write_index of these aliases to false by hand");
+        }
+        put(settings, client, "/_cluster/settings", readOnlyBody(false), deadline);
+    }
+
+    private void awaitApplied(String targetPosition, long deadline) throws EngineException, HttpClientException {
+        Position target = PositionKind.STREAM_OFFSETS.parse(targetPosition);
+        Observation last = probe.monitor().last();
+        if (last != null
+                && target.minus(PositionKind.STREAM_OFFSETS.parse(last.applied()))
+                        .isEmpty()) {
+            return;
+        }
+        String applied = readApplied(deadline);
+        while (true) {
+            Position missing = target.minus(PositionKind.STREAM_OFFSETS.parse(applied));
+            if (missing.isEmpty()) {
+                return;
+            }
+            if (System.nanoTime() - deadline >= 0) {
+                throw new EngineException("applying the stream up to " + missing + ": not reached in time (it is at '"
+                        + applied + "'); is the stream's consumer at work?");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+            applied = readApplied(deadline);
+        }
+    }
+
+    private String readApplied(long deadline) throws HttpClientException {
+        Checkpoints checkpoints = new Checkpoints();
+        String ids = housekeeper.partitions();
+        if (!ids.isEmpty()) {
+            checkpoints.update(
+                    client.request(
+                                    settings.address(),
+                                    "POST",
+                                    Checkpoints.path(settings),
+                                    Checkpoints.requestBody(ids),
+                                    Math.max(deadline, System.nanoTime() + MIN_TIMEOUT_NANOS))
+                            .path("docs"),
+                    System.nanoTime());
+        }
+        return checkpoints.applied();
+    }
+
+    void follow(FollowRequest request, long deadline) throws EngineException {
+        String operation = "being fed by the stream";
+        requireElected(operation);
+        try {
+            ElasticsearchClusterState state = probe.cluster();
+            if (state != null && state.readOnly()) {
+                clearReadOnly(operation, deadline);
+            }
+            setAliasesWritable(settings, client, false, deadline);
+        } catch (HttpClientException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        }
+        housekeeper.startComparison(request.source());
+        probe.setSource(request.source(), request.sendsAcks());
+    }
+
+    private void requireElected(String operation) throws EngineException {
+        ElasticsearchProbe.NodeProcess node = probe.monitor().server();
+        if (node == null || !probe.isElected()) {
+            throw new EngineException(operation + ": the cluster has elected another node than "
+                    + (node == null ? "the one at " + settings.address() : node.name()) + ", whose agent does it");
+        }
+    }
+}

@@ -1,0 +1,527 @@
+package org.haarbiter.agent.engine.elasticsearch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.probe.ProbeException;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.agent.process.ProcessTable;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.common.http.HttpClientException;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.jspecify.annotations.Nullable;
+
+/** Asks a node how it is, and the elected node also about its cluster. One thread probes; any thread may ask what was seen. */
+final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodeProcess>, AutoCloseable {
+    private static final Pattern JAVA = Pattern.compile("java");
+
+    /** A request that hangs is asked again after so long. */
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
+
+    /** The stream's consumer has to give a sign of life at least this often. */
+    static final long CONSUMER_TIMEOUT_MILLIS = 5_000;
+
+    /** The answers of one probe. Only the elected node gives the last three. */
+    private record Responses(
+            @Nullable JsonNode local,
+            ElasticsearchClusterState cluster,
+            @Nullable JsonNode aliases,
+            @Nullable JsonNode health,
+            @Nullable JsonNode checkpoints) {}
+
+    /** The process that serves the node. */
+    record NodeProcess(ServerProcess process, String id, String name, String version) {}
+
+    private final ElasticsearchSettings settings;
+    private final JsonHttpClient client;
+    private final ExitHandler exitHandler;
+    private final ElasticsearchHousekeeper housekeeper;
+    private final Checkpoints checkpoints = new Checkpoints();
+    private final ServerMonitor<NodeProcess> monitor;
+
+    private volatile @Nullable ElasticsearchClusterState cluster;
+
+    /** The newest probe's answer to {@code _alias}; null while another node is elected. */
+    private volatile @Nullable JsonNode aliases;
+
+    /** The source that the cluster was told to follow; null if it hasn't been told yet. */
+    private volatile @Nullable HostPort source;
+
+    private volatile boolean sendsAcks = true;
+    private volatile boolean sealed;
+    private volatile boolean adopted;
+    private volatile boolean shardsHeld;
+
+    // Only the observing thread uses these.
+    private @Nullable CompletableFuture<Responses> outstanding;
+
+    private long masterlessSinceNanos;
+
+    /**
+     * Stands in for the incarnation before adoption, when the agent may not store one. The same value is stored afterwards, so adoption
+     * doesn't look like a restart.
+     */
+    private String provisionalIncarnation = "";
+
+    /** The node has been part of a cluster with an elected node since its process began. */
+    private boolean joined;
+
+    ElasticsearchProbe(
+            ElasticsearchSettings settings,
+            JsonHttpClient client,
+            ExitHandler exitHandler,
+            ElasticsearchHousekeeper housekeeper) {
+        this.settings = settings;
+        this.client = client;
+        this.exitHandler = exitHandler;
+        this.housekeeper = housekeeper;
+        // A Java process always gets processor time, also while it hangs: that earns it no longer limit.
+        this.monitor = new ServerMonitor<>(
+                settings.address(), this, settings.probeTimeoutMillis(), settings.probeTimeoutMillis());
+    }
+
+    ServerMonitor<NodeProcess> monitor() {
+        return monitor;
+    }
+
+    /** The cluster's state as last seen; null before the first probe. */
+    @Nullable
+    ElasticsearchClusterState cluster() {
+        return cluster;
+    }
+
+    /** This node is the elected one, as far as was last seen. */
+    boolean isElected() {
+        NodeProcess node = monitor.server();
+        ElasticsearchClusterState state = cluster;
+        return node != null && state != null && state.electedNodeId().equals(node.id());
+    }
+
+    @Nullable
+    JsonNode aliases() {
+        return aliases;
+    }
+
+    /** Allows probes to store the incarnation and to start the shards. */
+    void markAdopted() {
+        adopted = true;
+    }
+
+    /** True if the last probe found no active primary shard, and no agent had released them. */
+    boolean shardsHeld() {
+        return shardsHeld;
+    }
+
+    /** The stored incarnation, or the provisional one while it is valid; otherwise empty. */
+    private String incarnation(ElasticsearchClusterState clusterState) {
+        return clusterState.incarnation().isEmpty() && provisionalIncarnation.equals(clusterState.electedEphemeralId())
+                ? provisionalIncarnation
+                : clusterState.incarnation();
+    }
+
+    void setSource(@Nullable HostPort newSource, boolean acks) {
+        source = newSource;
+        sendsAcks = acks;
+        sealed = false;
+    }
+
+    void markSealed() {
+        sealed = true;
+    }
+
+    @Override
+    public WatchedProcess process(NodeProcess node) {
+        return node.process();
+    }
+
+    @Override
+    public void send() {
+        outstanding = sendRequests();
+    }
+
+    @Override
+    public Observation read(long deadlineNanos) throws ProbeException {
+        CompletableFuture<Responses> future = Objects.requireNonNull(outstanding);
+        Responses responses;
+        try {
+            responses = JsonHttpClient.await(future, deadlineNanos, "a look at the cluster");
+        } catch (HttpClientException e) {
+            if (e.kind() == HttpClientException.Kind.NO_ANSWER && future.isCompletedExceptionally()) {
+                send();
+            }
+            throw toProbeException(e);
+        }
+        if (responses.local() != null) {
+            attachProcess(responses.local());
+        }
+        return toObservation(responses);
+    }
+
+    private CompletableFuture<Responses> sendRequests() {
+        NodeProcess known = monitor.server();
+        CompletableFuture<@Nullable JsonNode> local =
+                known == null || known.process().exitReason() != null
+                        ? get("/_nodes/_local?filter_path=nodes.*.name,nodes.*.version,nodes.*.jvm.pid")
+                        : CompletableFuture.completedFuture(null);
+        ElasticsearchClusterState before = cluster;
+        CompletableFuture<ElasticsearchClusterState> stateFuture =
+                local.thenCompose(identity -> get(ElasticsearchClusterState.path(settings.checkpointIndex()))
+                        .thenCombine(
+                                get(ElasticsearchClusterState.SETTINGS_PATH)
+                                        .handle((clusterSettings, failure) -> failure == null ? clusterSettings : null),
+                                (state, clusterSettings) ->
+                                        ElasticsearchClusterState.of(state, clusterSettings, before)));
+        return local.thenCombine(stateFuture, (identity, clusterState) -> {
+                    String id = identity == null ? known == null ? "" : known.id() : idOf(identity);
+                    return clusterState.electedNodeId().equals(id) && !id.isEmpty()
+                            ? queryCluster(identity, clusterState)
+                            : CompletableFuture.completedFuture(
+                                    new Responses(identity, clusterState, null, null, null));
+                })
+                .thenCompose(responses -> responses);
+    }
+
+    private CompletableFuture<Responses> queryCluster(
+            @Nullable JsonNode identity, ElasticsearchClusterState clusterState) {
+        CompletableFuture<JsonNode> aliases = get(ElasticsearchHousekeeper.aliasPath(settings));
+        CompletableFuture<JsonNode> health = get("/_cluster/health?local=true&timeout=0s&filter_path=status,"
+                + "unassigned_primary_shards,active_primary_shards,number_of_nodes");
+        String ids = housekeeper.partitions();
+        CompletableFuture<@Nullable JsonNode> documents = ids.isEmpty()
+                ? CompletableFuture.completedFuture(null)
+                // Without its shard, as after a restart of all nodes, this says what it can't read.
+                : client.send(
+                                settings.address(),
+                                "POST",
+                                Checkpoints.path(settings),
+                                Checkpoints.requestBody(ids),
+                                // Only this may need another node: one that hangs says nothing about this one.
+                                Duration.ofMillis(settings.probeTimeoutMillis() / 2))
+                        .handle((found, failure) -> failure == null ? found : null);
+        return aliases.thenCombine(health, (a, h) -> new Responses(identity, clusterState, a, h, null))
+                .thenCombine(
+                        documents, (a, docs) -> new Responses(a.local(), a.cluster(), a.aliases(), a.health(), docs));
+    }
+
+    private CompletableFuture<JsonNode> get(String path) {
+        return client.send(settings.address(), "GET", path, "", REQUEST_TIMEOUT);
+    }
+
+    private static String idOf(JsonNode local) {
+        var ids = local.path("nodes").fieldNames();
+        return ids.hasNext() ? ids.next() : "";
+    }
+
+    /** Finds the process that has answered. */
+    private void attachProcess(JsonNode local) throws ProbeException {
+        String id = idOf(local);
+        JsonNode node = local.path("nodes").path(id);
+        int pid = node.path("jvm").path("pid").asInt(0);
+        try {
+            ServerProcess process = ServerProcess.of(pid);
+            // A pid from another namespace may be that of a proxy or service manager here, which listens at the port
+            // too.
+            if (!ProcessTable.isRunning(pid, JAVA)
+                    || !process.listensAt(settings.address().port(), "elasticsearch")) {
+                process.close();
+                throw ProbeException.rejected(
+                        ServerState.UNKNOWN,
+                        "process " + pid + ", which the node names as its own, is not a JVM that listens at "
+                                + settings.address() + " (must be the node's: does it have process ids of its own?)");
+            }
+            monitor.attach(new NodeProcess(
+                    process,
+                    id,
+                    node.path("name").asText(id),
+                    node.path("version").asText("")));
+            source = null;
+            sealed = false;
+            joined = false;
+            masterlessSinceNanos = 0;
+            housekeeper.stopComparison();
+            exitHandler.processWatch(process);
+        } catch (IOException e) {
+            throw ProbeException.rejected(
+                    ServerState.UNKNOWN, "the process of the node isn't known: " + e.getMessage());
+        }
+    }
+
+    private Observation toObservation(Responses responses) {
+        NodeProcess node = Objects.requireNonNull(monitor.server());
+        ElasticsearchClusterState clusterState = responses.cluster();
+        ElasticsearchClusterState before = cluster;
+        String incarnationBefore = before == null ? "" : incarnation(before);
+        boolean mayChange = adopted;
+        if (!clusterState.incarnation().isEmpty()) {
+            provisionalIncarnation = "";
+        } else if (!mayChange) {
+            provisionalIncarnation = clusterState.electedEphemeralId();
+        }
+        if (before != null && !incarnationBefore.equals(incarnation(clusterState))) {
+            // All its nodes were down at once: what they hadn't written to disk yet is gone.
+            housekeeper.stopComparison();
+        }
+        cluster = clusterState;
+        aliases = responses.aliases();
+
+        long nanos = System.nanoTime();
+        housekeeper.onProbe(node, clusterState, mayChange);
+        if (clusterState.electedNodeId().isEmpty()) {
+            masterlessSinceNanos = masterlessSinceNanos == 0 ? nanos : masterlessSinceNanos;
+            long masterlessMillis = (nanos - masterlessSinceNanos) / 1_000_000;
+            String detail = "its cluster has had no elected node for " + masterlessMillis + " ms";
+            ServerState state =
+                    masterlessMillis < settings.electionTimeoutMillis() ? ServerState.RUNNING : ServerState.HUNG;
+            // It takes no writes then, and would again with the next one: that one's agent sees to it.
+            return observation(node, clusterState, joined ? state : ServerState.STARTING, detail, false, List.of());
+        }
+        masterlessSinceNanos = 0;
+        joined = true;
+        JsonNode health = responses.health();
+        JsonNode aliasResponse = responses.aliases();
+        if (!clusterState.electedNodeId().equals(node.id()) || health == null || aliasResponse == null) {
+            return observation(node, clusterState, ServerState.RUNNING, "", false, housekeeper.problems());
+        }
+        if (responses.checkpoints() != null) {
+            checkpoints.update(responses.checkpoints().path("docs"), nanos);
+        }
+        TreeSet<String> writableAliases = ElasticsearchClusterState.writableAliases(aliasResponse);
+        writableAliases.retainAll(settings.aliases());
+        int primaries = health.path("active_primary_shards").asInt(0);
+        // OpenSearch doesn't count them.
+        int missing = health.path("unassigned_primary_shards")
+                .asInt(health.path("status").asText().equals("red") ? 1 : 0);
+        boolean shardsOnHold = clusterState.incarnation().isEmpty() && primaries == 0;
+        shardsHeld = shardsOnHold;
+        if (mayChange && clusterState.recovered() && clusterState.incarnation().isEmpty()) {
+            housekeeper.startShards(clusterState, primaries > 0);
+        }
+        ServerState state = ServerState.RUNNING;
+        String detail = "";
+        List<Problem> problems = new ArrayList<>(housekeeper.problems());
+        boolean writable =
+                !writableAliases.isEmpty() && !clusterState.readOnly() && clusterState.recovered() && !shardsOnHold;
+        TreeSet<String> servedIndices = ElasticsearchClusterState.indicesOf(settings.aliases(), aliasResponse);
+        // A cluster that somebody had made read-only before any agent knew it can't be given an incarnation.
+        boolean identified = !incarnation(clusterState).isEmpty() || (clusterState.hasWriteBlock() && primaries > 0);
+        if (!clusterState.recovered() || !identified) {
+            state = ServerState.STARTING;
+            detail = !clusterState.otherWriteBlock().isEmpty()
+                    ? detail(writeBlockProblem(clusterState))
+                    : primaries == 0 ? "its shards aren't there yet" : "its agent is making itself known";
+        } else {
+            List<Problem> rejections = rejections(clusterState, servedIndices, writable);
+            List<String> causes = new ArrayList<>(describeUnassigned(shardsOnHold ? 0 : missing));
+            // Under the arbiter's own order neither Elasticsearch nor a person can take them back: it must be let in
+            // first.
+            if (clusterState.readOnly()) {
+                problems.addAll(rejections);
+            } else {
+                rejections.forEach(rejection -> causes.add(detail(rejection)));
+            }
+            detail = String.join("; ", causes);
+            state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REFUSING;
+        }
+        if (shardsOnHold && !mayChange) {
+            problems.add(Problem.warning(
+                    ProblemCode.ES_SHARDS_NOT_STARTED,
+                    "No primary shard is active, and the agent does not start them before the group is adopted.",
+                    "Name the primary with hactl promote, or raise " + ElasticsearchClusterState.INITIAL_RECOVERIES
+                            + " with a transient cluster setting."));
+        }
+        monitor.recordWritable(writable);
+        long checkpointAgeMillis = checkpoints.lastSeenMillis(nanos);
+        if (!writable
+                && !clusterState.readOnly()
+                && (checkpointAgeMillis < 0 || checkpointAgeMillis > CONSUMER_TIMEOUT_MILLIS)) {
+            problems.add(Problem.warning(
+                    ProblemCode.ES_CHECKPOINT_STALE,
+                    checkpointAgeMillis < 0
+                            ? "The stream's consumer has written no checkpoint to " + settings.checkpointIndex() + "."
+                            : "The stream's consumer has not written a checkpoint to " + settings.checkpointIndex()
+                                    + " for " + checkpointAgeMillis + " ms (the limit is " + CONSUMER_TIMEOUT_MILLIS
+                                    + " ms).",
+                    "Start the consumer, or check its log."));
+        }
+        return observation(node, clusterState, state, detail, writable, problems)
+                .withEligibility(Eligibility.UNKNOWN
+                        .withBlockers(housekeeper.blockers(writable))
+                        .withRejectsReads(!Collections.disjoint(servedIndices, clusterState.unreadableIndices())));
+    }
+
+    private List<String> describeUnassigned(int shards) {
+        String details = housekeeper.missingShards(shards > 0);
+        return shards == 0
+                ? List.of()
+                : List.of(shards + " primary shard(s) are unassigned" + details
+                        + " (GET _cluster/allocation/explain says why)");
+    }
+
+    /** A problem as the evidence for the server's state. */
+    private static String detail(Problem problem) {
+        return problem.message() + " " + problem.remedy();
+    }
+
+    private static Problem writeBlockProblem(ElasticsearchClusterState clusterState) {
+        return Problem.warning(
+                ProblemCode.ES_INDEX_BLOCKED,
+                "A cluster block rejects all writes: " + clusterState.otherWriteBlock() + ".",
+                "Run PUT _cluster/settings with null for " + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + ".");
+    }
+
+    /** The reasons why indices refuse writes, other than missing shards and the agents' own write block. */
+    private List<Problem> rejections(
+            ElasticsearchClusterState clusterState, TreeSet<String> servedIndices, boolean writable) {
+        TreeSet<String> managedIndices = new TreeSet<>(servedIndices);
+        managedIndices.add(settings.checkpointIndex());
+        List<Problem> rejections = new ArrayList<>();
+        if (!clusterState.otherWriteBlock().isEmpty()) {
+            rejections.add(writeBlockProblem(clusterState));
+        }
+        TreeSet<String> flooded = new TreeSet<>(clusterState.floodStageIndices());
+        flooded.retainAll(managedIndices);
+        String disk = housekeeper.fullestDisk(!flooded.isEmpty());
+        if (!flooded.isEmpty()) {
+            rejections.add(Problem.warning(
+                    ProblemCode.DISK_FULL,
+                    "A disk has passed the flood-stage watermark, so " + flooded + " reject writes" + disk + ".",
+                    "Free space on that disk; Elasticsearch then accepts writes again."
+                            + (writable ? " Meanwhile hactl promote can move the clients to another cluster." : "")));
+        }
+        clusterState.blockedIndices().forEach((index, block) -> {
+            if (managedIndices.contains(index)) {
+                rejections.add(Problem.warning(
+                        ProblemCode.ES_INDEX_BLOCKED,
+                        "Index " + index + " has a block: " + block + ".",
+                        "Run PUT " + index + "/_settings with null for that block under index.blocks."));
+            }
+        });
+        return rejections;
+    }
+
+    private Observation observation(
+            NodeProcess node,
+            ElasticsearchClusterState clusterState,
+            ServerState state,
+            String detail,
+            boolean writable,
+            List<Problem> found) {
+        List<Problem> problems = new ArrayList<>(found);
+        Problem killProblem = node.process().killProblem();
+        if (killProblem != null) {
+            problems.add(killProblem);
+        }
+        long nanos = System.nanoTime();
+        long checkpointAgeMillis = checkpoints.lastSeenMillis(nanos);
+        boolean consumerAlive = checkpointAgeMillis >= 0 && checkpointAgeMillis <= CONSUMER_TIMEOUT_MILLIS;
+        String applied = checkpoints.applied();
+        boolean receiving = source != null && !sealed;
+        long term = clusterState.electedNodeId().equals(node.id()) ? Math.max(1, clusterState.term()) : 0;
+        String incarnation = incarnation(clusterState);
+        String clusterInstance = incarnation.isEmpty() ? "" : clusterState.uuid() + "/" + incarnation;
+        return new Observation(
+                new ServerStatus(
+                        state,
+                        detail,
+                        node.process().instance() + "/" + incarnation,
+                        clusterState.uuid(),
+                        node.version(),
+                        writable),
+                new ReplicationStatus(
+                        writable ? null : source,
+                        receiving,
+                        receiving && consumerAlive,
+                        writable || !consumerAlive ? applied : checkpoints.ends(),
+                        applied,
+                        checkpoints.lagMillis(nanos),
+                        checkpoints.endAgeMillis(nanos)),
+                new AckStatus(-1, 0, 0),
+                sendsAcks,
+                problems,
+                false,
+                housekeeper.priority(),
+                new ClusterNode(
+                        node.name(),
+                        term,
+                        clusterInstance,
+                        addresses(node, clusterState),
+                        term > 0 ? housekeeper.indexStats() : List.of()),
+                Eligibility.UNKNOWN,
+                true,
+                false,
+                0);
+    }
+
+    private TreeMap<String, HostPort> addresses(NodeProcess node, ElasticsearchClusterState clusterState) {
+        TreeMap<String, HostPort> addresses = new TreeMap<>();
+        clusterState.nodeNames().forEach((id, name) -> {
+            HostPort address = housekeeper.addressOf(id);
+            if (address != null) {
+                addresses.put(name, address);
+            }
+        });
+        addresses.put(node.name(), settings.address());
+        return addresses;
+    }
+
+    private ProbeException toProbeException(HttpClientException e) {
+        if (e.kind() == HttpClientException.Kind.NO_ANSWER) {
+            return ProbeException.timeout("the node at " + settings.address() + " hasn't answered yet");
+        }
+        if (e.kind() == HttpClientException.Kind.LOST) {
+            boolean mayBeTls = settings.ca() == null && monitor.server() == null;
+            return ProbeException.connectionLost("can't connect to " + settings.address() + ": " + e.getMessage()
+                    + (mayBeTls ? " (where nodes speak HTTPS, ca-file is missing)" : ""));
+        }
+        return e.status() == 401 || e.status() == 403
+                ? ProbeException.loginRejected(
+                        ServerState.UNKNOWN,
+                        "the node doesn't let the agent in as " + settings.user() + " (" + e.getMessage()
+                                + "): check user, password and privileges (docs/elasticsearch.md)")
+                : ProbeException.rejected(null, "the node answers with an error: " + e.getMessage());
+    }
+
+    @Override
+    public void disconnect() {
+        outstanding = null;
+    }
+
+    @Override
+    public void recheckProcess() {
+        exitHandler.recheck();
+    }
+
+    @Override
+    public long sourceLastSeenMillis(Observation last) {
+        return checkpoints.endAgeMillis(System.nanoTime());
+    }
+
+    @Override
+    public void close() {
+        NodeProcess known = monitor.server();
+        if (known != null) {
+            known.process().close();
+        }
+    }
+}

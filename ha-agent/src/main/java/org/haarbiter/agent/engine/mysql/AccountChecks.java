@@ -1,0 +1,212 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+
+/**
+ * The accounts of a MySQL or MariaDB server. Accounts are replicated, but a replica lacks one that was created without logging, or
+ * before the replica was loaded. That account's clients are then refused after a switch, and a later {@code ALTER USER} stops the
+ * replica.
+ */
+final class AccountChecks {
+    /** The names of the server's own host. Accounts for them may differ between servers, and no client reaches a new primary by them. */
+    private static final List<String> LOCAL_HOSTS = List.of("localhost", "127.0.0.1", "::1");
+
+    private final String user;
+    private final String replicationUser;
+
+    /** The accounts that the server or the distribution creates. */
+    private static final List<String> SYSTEM_ACCOUNTS = List.of(
+            "root", "mysql", "mysql.infoschema", "mysql.session", "mysql.sys", "mariadb.sys", "debian-sys-maint");
+
+    /** The privileges that no application may have. */
+    private final List<String> fenceBypassPrivileges;
+
+    private final List<Problem> problems = new ArrayList<>();
+    private String serverKind = "";
+    private boolean canSeeAccounts;
+    private final TreeMap<String, String> digests = new TreeMap<>();
+
+    /** The accounts for the server's own host, each with the host names that it is for. */
+    private final TreeMap<String, String> localAccounts = new TreeMap<>();
+
+    /** The installed components that clients' statements may need. */
+    private final TreeMap<String, String> components = new TreeMap<>();
+
+    private final boolean mariadb;
+
+    /** An account, which a server names as {@code 'name'@'host'}. */
+    private record Grantee(String name, String host) {
+        static Grantee of(String account) {
+            int separator = account.lastIndexOf("'@'");
+            return separator < 1
+                    ? new Grantee(account, "")
+                    : new Grantee(
+                            account.substring(1, separator), account.substring(separator + 3, account.length() - 1));
+        }
+
+        @Override
+        public String toString() {
+            return name + "@" + host;
+        }
+    }
+
+    /** Creates an instance that knows no accounts yet. */
+    AccountChecks(MysqlSettings settings, boolean mariadb) {
+        this.mariadb = mariadb;
+        this.user = settings.agent().user();
+        this.replicationUser = settings.replication().user();
+        this.fenceBypassPrivileges = mariadb ? List.of("READ_ONLY ADMIN") : List.of("SUPER", "CONNECTION_ADMIN");
+    }
+
+    /** The query for the accounts' rights; its result goes to {@link #read}. A digest of rights doesn't depend on their order. */
+    String sql() {
+        return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA)))) AS rights,"
+                + " GROUP_CONCAT(IF(TABLE_SCHEMA='' AND PRIVILEGE_TYPE IN ('"
+                + String.join("','", fenceBypassPrivileges)
+                + "'), PRIVILEGE_TYPE, NULL) SEPARATOR ', ') AS strong FROM"
+                + " (SELECT GRANTEE, PRIVILEGE_TYPE, IS_GRANTABLE, '' AS TABLE_SCHEMA FROM information_schema.USER_PRIVILEGES"
+                + " UNION ALL SELECT GRANTEE, PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA FROM information_schema.SCHEMA_PRIVILEGES)"
+                + " each_right GROUP BY GRANTEE ORDER BY GRANTEE";
+    }
+
+    /** Reads the accounts and their rights. Reports a problem if the agent's account sees only itself. */
+    void read(QueryResult rows, String version) {
+        serverKind = ConfigSnapshot.sqlKind(version);
+        for (int i = 0; i < rows.size(); i++) {
+            String account = rows.text(i, 0);
+            Grantee grantee = Grantee.of(account);
+            String name = grantee.name();
+            String host = grantee.host();
+            canSeeAccounts |= !name.equals(user);
+            // An installer makes one without a name for the host, whatever that is called.
+            if (name.equals(user) || name.isEmpty() || SYSTEM_ACCOUNTS.contains(name)) {
+                continue;
+            }
+            if (!rows.text(i, 2).isEmpty()) {
+                problems.add(fenceBypassProblem(account, rows.text(i, 2)));
+            }
+            if (LOCAL_HOSTS.contains(host)) {
+                localAccounts.merge(name, host, (first, second) -> first + "+" + second);
+            } else if (!name.equals(replicationUser)) {
+                digests.put(grantee.toString(), rows.text(i, 1));
+            }
+        }
+        if (!canSeeAccounts) {
+            problems.add(Problem.info(
+                    ProblemCode.MISSING_PRIVILEGES,
+                    "The agent cannot see which accounts bypass a fence or are missing on a replica.",
+                    "Run: GRANT SELECT ON mysql.* TO " + SqlEngine.quote(user) + "@'localhost'"));
+        }
+    }
+
+    private Problem fenceBypassProblem(String account, String privileges) {
+        String remedy = "Run: REVOKE " + privileges + " ON *.* FROM " + account;
+        // No account writes on a super_read_only server, but one with SUPER may open it.
+        return mariadb
+                ? Problem.warning(
+                        ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can write on a fenced server.", remedy)
+                : Problem.info(ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can bypass a fence.", remedy);
+    }
+
+    /**
+     * The queries for roles and login methods, only for use if {@link #canSeeAccounts}; their results go to {@link #readRoles}. Loading
+     * accounts from {@code SHOW GRANTS} loses the default roles and the login method. Passwords aren't compared: no digest of them may
+     * travel, and the same password has another salt on each server.
+     */
+    String rolesSql() {
+        return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(WHAT))) FROM (SELECT GRANTEE, CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE,"
+                + " TABLE_SCHEMA, TABLE_NAME) AS WHAT FROM information_schema.TABLE_PRIVILEGES UNION ALL SELECT GRANTEE, CONCAT_WS(' ',"
+                + " PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) FROM information_schema.COLUMN_PRIVILEGES"
+                + (mariadb
+                        // Not of procedures: there a replica gives rights on a new one to another account than its
+                        // source.
+                        ? unionSelect(grantee("User", "Host"), "Role, Admin_option", "roles_mapping")
+                                + unionSelect(
+                                        grantee("User", "Host"),
+                                        "'default', JSON_VALUE(Priv, '$.default_role')",
+                                        "global_priv")
+                                + " WHERE JSON_VALUE(Priv, '$.default_role') > ''"
+                                + unionSelect(
+                                        grantee("User", "Host"),
+                                        "'login', JSON_VALUE(Priv, '$.plugin'), IFNULL(JSON_VALUE(Priv, '$.ssl_type'), 0),"
+                                                // Not there, 0 and false mean the same.
+                                                + " IFNULL(JSON_VALUE(Priv, '$.account_locked') IN ('1', 'true'), 0)",
+                                        "global_priv")
+                        : unionSelect(grantee("User", "Host"), "Db, Routine_name, Proc_priv", "procs_priv")
+                                + unionSelect(
+                                        grantee("TO_USER", "TO_HOST"),
+                                        "FROM_USER, FROM_HOST, WITH_ADMIN_OPTION",
+                                        "role_edges")
+                                + unionSelect(
+                                        grantee("USER", "HOST"),
+                                        "'default', DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST",
+                                        "default_roles")
+                                + unionSelect(
+                                        grantee("User", "Host"), "'login', plugin, ssl_type, account_locked", "user"))
+                + ") each_right GROUP BY GRANTEE;SELECT COUNT(*) FROM mysql.user WHERE User="
+                + SqlEngine.quote(replicationUser)
+                + " AND max_questions + max_updates + max_connections + max_user_connections > 0"
+                + (mariadb ? "" : ";SELECT component_urn FROM mysql.component");
+    }
+
+    private static String unionSelect(String grantee, String columns, String table) {
+        return " UNION ALL SELECT " + grantee + ", CONCAT_WS(' ', " + columns + ") FROM mysql." + table;
+    }
+
+    private static String grantee(String user, String host) {
+        return "CONCAT('''', " + user + ", '''@''', " + host + ", '''')";
+    }
+
+    /**
+     * Reads the roles and login methods.
+     *
+     * @param results the results of {@link #rolesSql}
+     */
+    void readRoles(List<QueryResult> results) {
+        QueryResult rows = results.get(0);
+        for (int i = 0; i < rows.size(); i++) {
+            String roleDigest = rows.text(i, 1);
+            digests.computeIfPresent(Grantee.of(rows.text(i, 0)).toString(), (account, digest) -> digest + roleDigest);
+        }
+        if (!results.get(1).text(0, 0).equals("0")) {
+            problems.add(Problem.warning(
+                    ProblemCode.REPLICATION_ACCOUNT_LIMITED,
+                    "The replication account has resource limits, so replicas may be rejected after a switch.",
+                    "Run: ALTER USER " + SqlEngine.quote(replicationUser)
+                            + "@'%' WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_QUERIES_PER_HOUR 0"));
+        }
+        for (QueryResult installed : results.subList(2, results.size())) {
+            for (int i = 0; i < installed.size(); i++) {
+                String name = installed.text(i, 0).replaceFirst("^file://", "");
+                if (!name.startsWith("component_log_") && !name.equals("component_validate_password")) {
+                    components.put(name, "");
+                }
+            }
+        }
+    }
+
+    /** True if the agent's account can read the database {@code mysql}. */
+    boolean canSeeAccounts() {
+        return canSeeAccounts;
+    }
+
+    List<Problem> problems() {
+        return problems;
+    }
+
+    /** The setup that the masters compare with the primary's. */
+    ConfigSnapshot configSnapshot() {
+        if (!canSeeAccounts) {
+            return ConfigSnapshot.UNKNOWN;
+        }
+        ConfigSnapshot config = ConfigSnapshot.ofAccounts(
+                        serverKind, digests, all -> Integer.toHexString(all.hashCode()))
+                .with(ConfigSnapshot.LOCAL_ACCOUNTS, ConfigSnapshot.formatList(localAccounts));
+        return mariadb ? config : config.with(ConfigSnapshot.COMPONENTS, ConfigSnapshot.formatList(components));
+    }
+}

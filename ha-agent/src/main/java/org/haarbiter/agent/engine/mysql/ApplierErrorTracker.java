@@ -1,0 +1,67 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.regex.Pattern;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks a lasting error that has stopped the applier. Restarting the applier, as the agent and others do, hides the error for a
+ * moment. Confined to one thread.
+ */
+final class ApplierErrorTracker {
+    private static final long REPORT_AFTER_NANOS = 1_000_000_000;
+    private static final long CLEAR_AFTER_NANOS = 5_000_000_000L;
+    private static final int MAX_SUMMARY_LENGTH = 64;
+
+    /** The text that the servers put before and after the actual error. After "on query" comes the statement, with all its contents. */
+    private static final Pattern PREFIX =
+            Pattern.compile("(?s)^(Worker \\d+ failed executing transaction [^;]*; |Error ')");
+
+    private static final Pattern SUFFIX = Pattern.compile(
+            "(?s)('? on query\\b|,? *Error_code:|; *handler error|\\. See error log|,? *Internal MariaDB error).*");
+
+    private static final Pattern ROW_EVENT = Pattern.compile("Could not execute \\w+ event on table ([^;]+); ");
+
+    private long firstSeenNanos;
+    private long lastSeenNanos;
+    private @Nullable Problem problem;
+
+    /**
+     * Takes in a probe of replication.
+     *
+     * @return why the server can't apply what it has received; null if it can, or if the error has only just appeared
+     */
+    @Nullable
+    Problem update(@Nullable ReplicaStatus status, String startSql, long nowNanos) {
+        if (status == null || status.source() == null) {
+            problem = null;
+            return null;
+        }
+        if (status.applierErrno() != 0) {
+            if (problem == null) {
+                firstSeenNanos = nowNanos;
+            }
+            lastSeenNanos = nowNanos;
+            problem = Problem.warning(
+                    ProblemCode.APPLIER_ERROR,
+                    "The applier thread stopped with error " + status.applierErrno() + " ("
+                            + summarize(status.applierError()) + ").",
+                    "Fix the cause and run " + startSql + ", or " + ProblemCollector.REBUILD_REMEDY);
+        } else if (nowNanos - lastSeenNanos >= CLEAR_AFTER_NANOS) {
+            problem = null;
+        }
+        return nowNanos - firstSeenNanos < REPORT_AFTER_NANOS ? null : problem;
+    }
+
+    /** The error's text, without the statement in which it happened. */
+    static String summarize(String error) {
+        String stripped = SUFFIX.matcher(PREFIX.matcher(error).replaceFirst("")).replaceFirst("");
+        String line = ROW_EVENT
+                .matcher(stripped)
+                .replaceFirst("$1: ")
+                .replaceAll("\\s+", " ")
+                .strip();
+        return line.length() <= MAX_SUMMARY_LENGTH ? line : line.substring(0, MAX_SUMMARY_LENGTH) + "...";
+    }
+}

@@ -1,0 +1,95 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.regex.Pattern;
+import org.haarbiter.common.model.text.TextSanitizer;
+
+/**
+ * Inspects the donor's stream, and refuses files that belong in no copy. Earlier versions of mbstream write wherever a name leads,
+ * and MariaDB reads some files of its data directory as settings. {@code mariadb-backup --stream=mbstream} sends pieces of files,
+ * each after a header with its kind and the file's name. For one thread.
+ */
+final class BackupPathValidator {
+    private static final Pattern ALLOWED_PATH = Pattern.compile("backup-my\\.cnf|[\\w#@-]+(\\.(\\d+|ibd))?"
+            + "|[^./\\p{Cntrl}][^/\\p{Cntrl}]*/[^./\\p{Cntrl}][^/\\p{Cntrl}]*");
+
+    private static final int KIND_OFFSET = 9;
+    private static final int LENGTH_OFFSET = 10;
+    private static final int NAME_OFFSET = 14;
+    private static final int MAX_NAME_BYTES = 511;
+
+    /** The header's bytes after the name: the piece's length, its offset in the file, and a checksum. */
+    private static final int CHUNK_FIELDS_BYTES = 20;
+
+    private final ByteBuffer header = ByteBuffer.allocate(NAME_OFFSET + 2 * MAX_NAME_BYTES + CHUNK_FIELDS_BYTES)
+            .order(ByteOrder.LITTLE_ENDIAN);
+
+    /** The bytes left of the current piece. */
+    private long remainingBytes;
+
+    /**
+     * Checks the received bytes; call this before mbstream gets them.
+     *
+     * @throws IOException names the file that was refused
+     */
+    void validate(byte[] data, int length) throws IOException {
+        int offset = 0;
+        while (offset < length) {
+            if (remainingBytes > 0) {
+                int skipped = (int) Math.min(remainingBytes, length - offset);
+                remainingBytes -= skipped;
+                offset += skipped;
+                continue;
+            }
+            header.put(data[offset++]);
+            if (header.position() == headerBytes()) {
+                header.clear();
+            }
+        }
+    }
+
+    /** The header's length, as far as the bytes received so far tell. Checks the names once the header is complete. */
+    private int headerBytes() throws IOException {
+        int buffered = header.position();
+        if (buffered < NAME_OFFSET) {
+            return NAME_OFFSET;
+        }
+        int nameEnd = NAME_OFFSET + nameBytes(LENGTH_OFFSET);
+        char kind = (char) header.get(KIND_OFFSET);
+        int headerLength = switch (kind) {
+            case 'P' -> nameEnd + CHUNK_FIELDS_BYTES;
+            // The rest of the file belongs elsewhere in it, it is whole, or it is to be deleted.
+            case 'S' -> nameEnd + Long.BYTES;
+            case 'E', 'D' -> nameEnd;
+            // It gets another name.
+            case 'R' -> nameEnd + Integer.BYTES + (buffered < nameEnd + Integer.BYTES ? 0 : nameBytes(nameEnd));
+            default -> throw new IOException("the donor sent something else than a copy");
+        };
+        if (buffered == headerLength) {
+            checkPath(NAME_OFFSET, nameEnd);
+            if (kind == 'R') {
+                checkPath(nameEnd + Integer.BYTES, headerLength);
+            }
+            remainingBytes = kind == 'P' ? header.getLong(nameEnd) : 0;
+        }
+        return headerLength;
+    }
+
+    private int nameBytes(int offset) throws IOException {
+        int bytes = header.getInt(offset);
+        if (bytes < 1 || bytes > MAX_NAME_BYTES) {
+            throw new IOException("the donor sent a name of " + bytes + " bytes (must be 1 to " + MAX_NAME_BYTES + ")");
+        }
+        return bytes;
+    }
+
+    private void checkPath(int from, int to) throws IOException {
+        String name = new String(header.array(), from, to - from, StandardCharsets.ISO_8859_1);
+        if (!ALLOWED_PATH.matcher(name).matches()) {
+            throw new IOException("the donor sent a file that no copy has: '" + TextSanitizer.sanitize(name) + "'");
+        }
+    }
+}

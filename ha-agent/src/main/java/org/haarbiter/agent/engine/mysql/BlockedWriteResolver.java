@@ -1,0 +1,272 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.position.Position;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes two obstacles that block all writes on a primary though nothing is broken:
+ *
+ * <ul>
+ *   <li>Commits that wait for replicas fill {@code max_connections}, and no replica can connect any more. The limit is raised until
+ *       replicas have connected.
+ *   <li>A session held a lock on a replica, such as a backup's {@code FLUSH TABLES WITH READ LOCK}, and that replica was promoted.
+ *       If no write comes through after a promotion, the sessions from before it are cut.
+ * </ul>
+ *
+ * <p>Any thread may call {@link #onPromoted}, {@link #disconnectAll} and {@link #disconnectApplications}; the rest is for the thread that probes the server.
+ */
+final class BlockedWriteResolver {
+    private static final Logger LOG = LoggerFactory.getLogger(BlockedWriteResolver.class);
+    private static final long POLL_NANOS = 1_000_000_000;
+    private static final int MIN_EXTRA_CONNECTIONS = 5;
+
+    /** The most sessions that are cut at once; the next probe cuts the rest. */
+    static final int MAX_KILL_BATCH = 1_000;
+
+    /** The accounts that may manage connections, as {@code 'user'@'host'}. MySQL's offline_mode spares the same accounts. */
+    private static final String ADMIN_ACCOUNTS_SQL = "SELECT DISTINCT GRANTEE FROM information_schema.USER_PRIVILEGES"
+            + " WHERE PRIVILEGE_TYPE IN ('SUPER', 'CONNECTION_ADMIN', 'CONNECTION ADMIN')";
+
+    private final MysqlSettings settings;
+    private final String sessionsSql;
+
+    private final AtomicInteger promotions = new AtomicInteger();
+
+    /** The number of the promotion that the following fields describe. */
+    private int trackedPromotion;
+
+    /** True while no write is known to have succeeded since the promotion. */
+    private boolean awaitingFirstWrite;
+
+    private long promotedNanos;
+
+    /** The server's position at the first probe after the promotion. */
+    private @Nullable Position promotedPosition;
+
+    private long probedNanos;
+
+    /** The id of the newest connection soon after the promotion; 0 while it is unknown. */
+    private long newestConnectionId;
+
+    /** {@code max_connections} as operators have set it; 0 while that value is in force. */
+    private long configuredLimit;
+
+    /**
+     * Creates the watcher for one server.
+     *
+     * @param sessionsSql the query for each client's session: {@code ID}, {@code USER}, {@code COMMAND}, the {@code TIME} in s spent
+     *     on that command, and {@code REMOTE}, which is 1 unless the session uses the Unix socket
+     */
+    BlockedWriteResolver(MysqlSettings settings, String sessionsSql) {
+        this.settings = settings;
+        this.sessionsSql = sessionsSql;
+    }
+
+    /** Notes that the server takes writes from now on. */
+    void onPromoted() {
+        promotions.incrementAndGet();
+    }
+
+    /** The problem of the raised connection limit; null if the limit isn't raised. */
+    @Nullable
+    Problem problem(ReplicaStatus status) {
+        return configuredLimit == 0
+                ? null
+                : Problem.warning(
+                        ProblemCode.MAX_CONNECTIONS_RAISED,
+                        "The agent has temporarily raised max_connections to "
+                                + status.connections().limit() + ", because waiting clients left no room for replicas.",
+                        "Configure a max_connections above " + configuredLimit + ".");
+    }
+
+    /** Checks a server that takes writes for both obstacles, and removes them. */
+    void check(
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            Position applied,
+            ReplicaStatus status,
+            long deadline)
+            throws MysqlException {
+        adjustMaxConnections(connection, server, status, deadline);
+        if (trackedPromotion != promotions.get()) {
+            trackedPromotion = promotions.get();
+            awaitingFirstWrite = true;
+            promotedPosition = applied;
+            newestConnectionId = 0;
+            promotedNanos = System.nanoTime();
+        }
+        // Not at once: masters and clients wait for what the first look brings.
+        if (awaitingFirstWrite && System.nanoTime() - promotedNanos >= POLL_NANOS / 2) {
+            unblockFirstWrite(connection, server, applied, status, deadline);
+        }
+    }
+
+    private void adjustMaxConnections(
+            ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, long deadline)
+            throws MysqlException {
+        boolean missingReplicas =
+                status.semiSync().syncReplicas() < status.semiSync().requiredAcks();
+        long limit = status.connections().limit();
+        if (missingReplicas
+                && status.connections().open() >= limit
+                && (configuredLimit == 0 || limit < 2 * configuredLimit)) {
+            long baseLimit = configuredLimit == 0 ? limit : configuredLimit;
+            // Replicas are told of settings that differ, and bear a limit that is doubled.
+            long raisedLimit = Math.min(
+                    limit + Math.max(MIN_EXTRA_CONNECTIONS, baseLimit / 10),
+                    Math.max(2 * baseLimit, baseLimit + MIN_EXTRA_CONNECTIONS));
+            LOG.warn(
+                    "clients that wait leave no room for replicas to connect: max_connections is {}, was {}",
+                    raisedLimit,
+                    limit);
+            connection.run(server, "SET GLOBAL max_connections=" + raisedLimit, deadline);
+            configuredLimit = baseLimit;
+        } else if (configuredLimit > 0
+                && !missingReplicas
+                && status.connections().open() * 10 < configuredLimit * 9) {
+            LOG.info("max_connections is {} again", configuredLimit);
+            connection.run(server, "SET GLOBAL max_connections=" + configuredLimit, deadline);
+            configuredLimit = 0;
+        }
+    }
+
+    private void unblockFirstWrite(
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            Position applied,
+            ReplicaStatus status,
+            long deadline)
+            throws MysqlException {
+        long nowNanos = System.nanoTime();
+        if (promotedPosition != null && !promotedPosition.covers(applied)) {
+            awaitingFirstWrite = false;
+        } else if (newestConnectionId == 0) {
+            try (ReconnectingMysqlConnection newConnection = new ReconnectingMysqlConnection(settings)) {
+                newConnection.open(server, deadline);
+                newestConnectionId = newConnection.connectionId();
+            }
+            probedNanos = nowNanos;
+        } else if (status.semiSync().waitingCommits() == 0 && nowNanos - probedNanos >= POLL_NANOS) {
+            probedNanos = nowNanos;
+            List<Long> oldSessions = findBlockingSessions(
+                    connection.run(server, sessionsSql, deadline).get(0),
+                    newestConnectionId,
+                    (nowNanos - promotedNanos) / 1_000_000_000);
+            killSessions(oldSessions, connection, server, deadline);
+            if (!oldSessions.isEmpty()) {
+                LOG.warn(
+                        "no write has come through since this server was promoted: {} sessions of before are cut, one of which"
+                                + " may hold a lock",
+                        oldSessions.size());
+            }
+        }
+    }
+
+    /**
+     * Cuts all sessions except those of the agent and of replicas. Any thread.
+     *
+     * @return the number of sessions cut
+     */
+    int disconnectAll(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        return killSessions(connection, server, deadline, false, Set.of());
+    }
+
+    /** Cuts clients' sessions, except local ones that came by the server's socket. */
+    int disconnectRemote(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        return killSessions(connection, server, deadline, true, Set.of());
+    }
+
+    /** As {@link #disconnectRemote}, but also spares the sessions of administrative accounts. Any thread. */
+    int disconnectApplications(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        QueryResult accounts =
+                connection.run(server, ADMIN_ACCOUNTS_SQL, deadline).get(0);
+        // A session has no user until its login is complete, and may turn out to be a replica's.
+        Set<String> exemptUsers = new HashSet<>(Set.of(""));
+        for (int i = 0; i < accounts.size(); i++) {
+            String account = accounts.text(i, 0);
+            exemptUsers.add(account.substring(1, account.lastIndexOf("'@'")));
+        }
+        return killSessions(connection, server, deadline, true, exemptUsers);
+    }
+
+    private int killSessions(
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            long deadline,
+            boolean remoteOnly,
+            Set<String> exemptUsers)
+            throws MysqlException {
+        QueryResult sessions = connection.run(server, sessionsSql, deadline).get(0);
+        List<Long> sessionIds = new ArrayList<>();
+        for (int i = 0; i < sessions.size() && sessionIds.size() < MAX_KILL_BATCH; i++) {
+            if (isClient(sessions, i)
+                    && (!remoteOnly || sessions.number(i, "REMOTE", 0) == 1)
+                    && !exemptUsers.contains(sessions.text(i, "USER"))) {
+                sessionIds.add(sessions.number(i, "ID", Long.MAX_VALUE));
+            }
+        }
+        killSessions(sessionIds, connection, server, deadline);
+        return sessionIds.size();
+    }
+
+    private static void killSessions(
+            List<Long> sessions, ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        for (long session : sessions) {
+            try {
+                connection.run(server, "KILL " + session, deadline);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.REFUSED) {
+                    throw e;
+                }
+                LOG.debug("session {} has ended by itself", session, e);
+            }
+        }
+    }
+
+    private boolean isClient(QueryResult sessions, int row) {
+        String user = sessions.text(row, "USER");
+        String command = sessions.text(row, "COMMAND");
+        return !user.equals(settings.agent().user())
+                && !user.equals(settings.replication().user())
+                && !command.startsWith("Binlog Dump")
+                // It goes on to wait for a replica, and its client is gone.
+                && !command.equals("Killed");
+    }
+
+    /**
+     * The sessions from before the promotion, if a statement that began after it has waited for a second; otherwise none.
+     *
+     * @param elapsedSeconds the time since the promotion
+     */
+    private List<Long> findBlockingSessions(QueryResult sessions, long maxOldSessionId, long elapsedSeconds) {
+        boolean statementBlocked = false;
+        List<Long> oldSessions = new ArrayList<>();
+        for (int i = 0; i < sessions.size(); i++) {
+            if (!isClient(sessions, i)) {
+                continue;
+            }
+            String command = sessions.text(i, "COMMAND");
+            long time = sessions.number(i, "TIME", 0);
+            statementBlocked |= command.equals("Query") && time >= 1 && time <= elapsedSeconds;
+            long session = sessions.number(i, "ID", Long.MAX_VALUE);
+            if (session <= maxOldSessionId && oldSessions.size() < MAX_KILL_BATCH) {
+                oldSessions.add(session);
+            }
+        }
+        return statementBlocked ? oldSessions : List.of();
+    }
+}

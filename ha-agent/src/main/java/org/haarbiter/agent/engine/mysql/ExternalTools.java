@@ -1,0 +1,188 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.agent.engine.EngineException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The programs that come with the server, run as processes of their own: at the lowest priority, because the agent's own may be
+ * above that of the database.
+ */
+final class ExternalTools {
+    private static final List<String> NICE = List.of("nice", "-n", "39");
+    private static final long VERSION_TIMEOUT_NANOS = 10_000_000_000L;
+    private static final int TAIL_BYTES = 600;
+
+    private final @Nullable Path directory;
+    private final boolean mariadb;
+
+    ExternalTools(@Nullable Path directory, boolean mariadb) {
+        this.directory = directory;
+        this.mariadb = mariadb;
+    }
+
+    /**
+     * The program's path. MariaDB installs links under MySQL's names: for MySQL those are skipped.
+     *
+     * @throws EngineException if the program isn't found; the message names the setting for its directory
+     */
+    Path find(String name) throws EngineException {
+        List<String> rejected = new ArrayList<>();
+        for (Path candidate : candidates(name)) {
+            if (!Files.isExecutable(candidate)) {
+                continue;
+            }
+            if (mariadb) {
+                return candidate;
+            }
+            String version = version(candidate);
+            if (!version.toLowerCase(Locale.ROOT).contains("mariadb")) {
+                return candidate;
+            }
+            rejected.add(candidate + " says '" + version + "'");
+        }
+        throw new EngineException("there is no " + name + " of " + (mariadb ? "MariaDB" : "MySQL") + " in "
+                + (directory == null ? "PATH" : directory + " or PATH")
+                + (rejected.isEmpty() ? "" : " (" + String.join("; ", rejected) + ")")
+                + ": install it beside the agent, or say in server.tools-directory where it is");
+    }
+
+    private List<Path> candidates(String name) {
+        List<Path> found = new ArrayList<>();
+        if (directory != null) {
+            found.add(directory.resolve(name));
+        }
+        String path = System.getenv("PATH");
+        for (String part : path == null ? new String[0] : path.split(":", -1)) {
+            if (!part.isEmpty()) {
+                found.add(Path.of(part, name));
+            }
+        }
+        return found;
+    }
+
+    private static String version(Path program) throws EngineException {
+        Path output = createTempFile("version");
+        try {
+            Process process = new ProcessBuilder(program.toString(), "--version")
+                    .redirectErrorStream(true)
+                    .redirectOutput(output.toFile())
+                    .start();
+            await(process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
+            return Files.readString(output, StandardCharsets.ISO_8859_1).strip();
+        } catch (IOException e) {
+            return String.valueOf(e.getMessage());
+        } finally {
+            deleteQuietly(output);
+        }
+    }
+
+    /** A command line at the lowest priority. */
+    static List<String> atLowPriority(List<String> command) {
+        List<String> fullCommand = new ArrayList<>(NICE);
+        fullCommand.addAll(command);
+        return fullCommand;
+    }
+
+    /**
+     * Runs the command to its end, with its output appended to a file.
+     *
+     * @throws EngineException if the command fails, with the end of its error output, or if the time runs out
+     */
+    static void run(String operation, List<String> command, Path output, long deadlineNanos) throws EngineException {
+        Path errorLog = createTempFile("complaints");
+        String name = String.valueOf(Path.of(command.get(0)).getFileName());
+        try {
+            Process process = new ProcessBuilder(atLowPriority(command))
+                    .redirectInput(
+                            ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
+                    .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
+                    .redirectError(errorLog.toFile())
+                    .start();
+            int exitCode = await(process, operation + ": " + name, deadlineNanos);
+            if (exitCode != 0) {
+                throw new EngineException(operation + ": " + name + " ended with " + exitCode + ": " + tail(errorLog));
+            }
+        } catch (IOException e) {
+            throw new EngineException(operation + ": " + name + ": " + e.getMessage(), e);
+        } finally {
+            deleteQuietly(errorLog);
+        }
+    }
+
+    /**
+     * Runs a command from the settings in the shell, at the agent's own priority. No message contains the command: it may hold a
+     * password.
+     *
+     * @param operation names the command in messages
+     * @throws EngineException as {@link #run}
+     */
+    static void runShell(String operation, String command, long deadlineNanos) throws EngineException {
+        Path output = createTempFile("command");
+        try {
+            Process process = new ProcessBuilder("/bin/sh", "-c", command)
+                    .redirectInput(
+                            ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
+                    .redirectErrorStream(true)
+                    .redirectOutput(output.toFile())
+                    .start();
+            int exitCode = await(process, operation, deadlineNanos);
+            if (exitCode != 0) {
+                throw new EngineException(operation + " ended with " + exitCode + ": " + tail(output));
+            }
+        } catch (IOException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        } finally {
+            deleteQuietly(output);
+        }
+    }
+
+    /** Waits for the process, and returns its exit code. Kills it and throws if it doesn't end in time. */
+    static int await(Process process, String description, long deadlineNanos) throws EngineException {
+        try {
+            if (process.waitFor(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                return process.exitValue();
+            }
+            process.destroyForcibly();
+            throw new EngineException(description + " didn't end in time");
+        } catch (InterruptedException e) {
+            process.destroyForcibly();
+            Thread.currentThread().interrupt();
+            throw new EngineException(description + ": the agent is being stopped", e);
+        }
+    }
+
+    static Path createTempFile(String purpose) throws EngineException {
+        try {
+            return Files.createTempFile("ha-agent-" + purpose + "-", ".txt");
+        } catch (IOException e) {
+            throw new EngineException("no temporary file can be made: " + e.getMessage(), e);
+        }
+    }
+
+    /** The end of a program's output file, on one line. */
+    static String tail(Path file) throws IOException {
+        try (RandomAccessFile input = new RandomAccessFile(file.toFile(), "r")) {
+            long from = Math.max(0, input.length() - TAIL_BYTES);
+            byte[] tail = new byte[(int) (input.length() - from)];
+            input.seek(from);
+            input.readFully(tail);
+            return new String(tail, StandardCharsets.UTF_8).strip().replaceAll("\\s*\\n\\s*", "; ");
+        }
+    }
+
+    /** Deletes a file of the agent's own that isn't needed any more; a file that stays does no harm. */
+    static void deleteQuietly(Path file) {
+        if (file.toFile().exists() && !file.toFile().delete()) {
+            file.toFile().deleteOnExit();
+        }
+    }
+}

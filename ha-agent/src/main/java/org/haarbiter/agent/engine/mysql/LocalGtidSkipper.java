@@ -1,0 +1,111 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Helps a MariaDB replica's applier past the replica's own harmless statements. FLUSH PRIVILEGES, ANALYZE TABLE and the like get a
+ * GTID of the replica's own. With gtid_strict_mode the primary's next transaction then stops the applier, since it has the same
+ * number. If the binary log proves that only such statements came in between, the applier is helped past that one transaction. Data
+ * that only this server has is never passed over.
+ */
+final class LocalGtidSkipper {
+    private static final Logger LOG = LoggerFactory.getLogger(LocalGtidSkipper.class);
+
+    static final int OUT_OF_ORDER = 1950;
+
+    private static final long TIMEOUT_NANOS = 10_000_000_000L;
+    private static final long SKIP_TIMEOUT_NANOS = 3_000_000_000L;
+    private static final long POLL_NANOS = 10_000_000;
+    private static final long MAX_EXPORT_BYTES = 1 << 18;
+
+    /** Matches statements that change no data, and the lines that mariadb-binlog writes around each statement. Every line must match. */
+    private static final Pattern HARMLESS = Pattern.compile(
+            "(?i)\\s*|#(?!##|\\d+ .*(_rows|Table_map)).*|/\\*.*|SET .*|DELIMITER .*|use `.*|ROLLBACK ?/\\*.*"
+                    + "|(FLUSH|ANALYZE|OPTIMIZE|REPAIR|CHECK)\\s.*"
+                    // The description of the log's format, encoded. Rows are encoded as well, and shown as comments
+                    // beside.
+                    + "|BINLOG '|[A-Za-z0-9+/=]+|'/\\*.*");
+
+    private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
+
+    private LocalGtidSkipper() {}
+
+    /**
+     * Restarts an applier that has stopped with {@link #OUT_OF_ORDER}, if the replica's own statements changed no data.
+     *
+     * @param session stays usable
+     */
+    static void skip(MariadbEngine engine, MysqlConnection session) throws MysqlException {
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        List<QueryResult> results = session.run(
+                POSITIONS_SQL + ";SELECT @@server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS", deadline);
+        String applied = results.get(0).text(0, 0);
+        MariadbErrantTransactions errant = new MariadbErrantTransactions(
+                parse(applied), parse(results.get(0).text(0, 1)), parse(applied));
+        Path base = engine.settings().dataDirectory().resolve(results.get(2).text(0, 0));
+        List<Path> logs = new ArrayList<>();
+        for (int i = 0; i < results.get(3).size(); i++) {
+            logs.add(base.resolveSibling(results.get(3).text(i, 0)));
+        }
+        try {
+            if (errant.isEmpty() || !isHarmless(engine, errant, results.get(1).text(0, 0), logs, deadline)) {
+                return;
+            }
+        } catch (EngineException | IOException e) {
+            LOG.warn("looking what this replica has written itself: {}", e.getMessage());
+            return;
+        }
+        LOG.warn("the applier stopped at this replica's own {}, which changed no data: it goes on", errant.key());
+        try {
+            session.run("SET GLOBAL gtid_strict_mode=0;START SLAVE SQL_THREAD", deadline);
+            long skipDeadline = System.nanoTime() + SKIP_TIMEOUT_NANOS;
+            while (session.run(POSITIONS_SQL, deadline).get(0).text(0, 0).equals(applied)
+                    && System.nanoTime() - skipDeadline < 0) {
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+        } finally {
+            session.run("SET GLOBAL gtid_strict_mode=1", System.nanoTime() + TIMEOUT_NANOS);
+        }
+    }
+
+    private static MariadbGtidSet parse(String text) {
+        return (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(text);
+    }
+
+    private static boolean isHarmless(
+            MariadbEngine engine, MariadbErrantTransactions errant, String serverId, List<Path> logs, long deadline)
+            throws EngineException, IOException {
+        Path directory = Files.createTempDirectory("ha-agent-own-");
+        try {
+            Path file = new ErrantTransactionExporter(engine.tools(), errant)
+                    .export(serverId, logs, directory, deadline)
+                    .file();
+            try {
+                return Files.size(file) <= MAX_EXPORT_BYTES && isHarmless(file);
+            } finally {
+                ExternalTools.deleteQuietly(file);
+            }
+        } finally {
+            ExternalTools.deleteQuietly(directory);
+        }
+    }
+
+    static boolean isHarmless(Path file) throws IOException {
+        try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
+            return lines.allMatch(line -> HARMLESS.matcher(line).matches());
+        }
+    }
+}

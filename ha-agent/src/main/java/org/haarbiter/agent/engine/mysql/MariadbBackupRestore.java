@@ -1,0 +1,404 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replaces a MariaDB server's data by mariadb-backup's copy of the donor's. The copy is received while the server goes on running.
+ * It goes into the data directory itself, because it must be on the same file system and that directory may be a mount. Then the
+ * server is stopped, its files are moved aside and the copy's take their places. If there is no room for both, the server is stopped
+ * and its files are deleted first.
+ */
+final class MariadbBackupRestore {
+    private static final Logger LOG = LoggerFactory.getLogger(MariadbBackupRestore.class);
+
+    private static final long STATEMENT_TIMEOUT_NANOS = 10_000_000_000L;
+    private static final long STOP_TIMEOUT_NANOS = 120_000_000_000L;
+    private static final long POLL_NANOS = 100_000_000;
+    private static final long PROGRESS_INTERVAL_NANOS = 500_000_000;
+    private static final long PROGRESS_INTERVAL_BYTES = 1 << 24;
+    private static final long RESERVE_BYTES = 1L << 26;
+
+    private final MariadbEngine engine;
+    private final MysqlSettings settings;
+    private final HostPort donor;
+    private final @Nullable TlsContext tls;
+    private final ProgressListener progress;
+    private final long deadline;
+    private final String operation;
+    private final Path dataDirectory;
+
+    /** The server's other replication channels. Their settings are files beside the data. */
+    private final List<UnmanagedChannels.Channel> unmanagedChannels;
+
+    MariadbBackupRestore(
+            MariadbEngine engine,
+            HostPort donor,
+            @Nullable TlsContext tls,
+            ProgressListener progress,
+            long deadlineNanos) {
+        this.engine = engine;
+        this.settings = engine.settings();
+        this.donor = donor;
+        this.tls = tls;
+        this.progress = progress;
+        this.deadline = deadlineNanos;
+        this.operation = "rebuilding from " + donor;
+        this.dataDirectory = settings.dataDirectory();
+        this.unmanagedChannels = engine.unmanagedChannels().current();
+    }
+
+    void run() throws EngineException {
+        try {
+            restore();
+        } catch (EngineException e) {
+            // What is to be done depends on how far it went.
+            String outcome = engine.marker().content() == null
+                    ? "; this server's data is as before"
+                    : "; this server's data isn't whole: ask for a rebuild again";
+            throw new EngineException(e.getMessage() + outcome, e);
+        }
+    }
+
+    private void restore() throws EngineException {
+        String stopCommand = settings.rebuild().stopCommand();
+        String startCommand = settings.rebuild().startCommand();
+        if (stopCommand == null || startCommand == null || settings.rebuild().backupPort() == 0) {
+            throw new EngineException(operation + ": the agent's settings lack "
+                    + (settings.rebuild().backupPort() == 0
+                            ? "copy-port"
+                            : "server.stop-command or server.start-command"));
+        }
+        Path backupTool = engine.tools().find("mariadb-backup");
+        Path mbstream = engine.tools().find("mbstream");
+        checkServer();
+        MariadbDataDirectory directory = new MariadbDataDirectory(dataDirectory, engine.tools(), operation, deadline);
+        BackupHeader header;
+        try (BackupConnection connection = connect()) {
+            header = BackupHeader.read(connection, deadline);
+            directory.cleanUp();
+            boolean hasSpaceForBoth =
+                    Files.getFileStore(dataDirectory).getUsableSpace() >= header.bytes / 10 * 11 + RESERVE_BYTES;
+            if (!hasSpaceForBoth) {
+                LOG.warn("{}: no room for a second copy beside the data: they are deleted first", operation);
+                engine.marker().write(donor, "");
+                stopServer(stopCommand);
+                directory.clear();
+            }
+            directory.createIncoming();
+            receive(
+                    connection,
+                    header,
+                    directory.asOwner(List.of(
+                            mbstream.toString(),
+                            "-x",
+                            "-C",
+                            directory.incoming().toString())));
+        } catch (EOFException e) {
+            throw failure("the donor's agent has ended the connection", e);
+        } catch (IOException e) {
+            throw failure(
+                    "the agent beside the donor, port " + settings.rebuild().backupPort() + ": " + e, e);
+        }
+        try {
+            progress.onProgress("PREPARE", header.bytes, header.bytes);
+            directory.prepare(backupTool);
+            String position = readPosition(directory.incoming());
+            engine.marker().write(donor, "");
+            progress.onProgress("RESTART", header.bytes, header.bytes);
+            stopServer(stopCommand);
+            directory.replace();
+            ExternalTools.runShell(operation + ": server.start-command", startCommand, deadline);
+            finish(header.binlogState, position, directory.oldData());
+        } catch (IOException e) {
+            throw failure(String.valueOf(e), e);
+        }
+        try {
+            directory.cleanUp();
+        } catch (EngineException e) {
+            LOG.warn("what the server held before takes up room in {}: {}", directory.oldData(), e.getMessage());
+        }
+    }
+
+    private BackupConnection connect() throws EngineException {
+        TlsSettings tlsSettings = settings.rebuild().tls();
+        int port = settings.rebuild().backupPort();
+        try {
+            return BackupConnection.connectToDonor(
+                    donor,
+                    port,
+                    settings.replication().password(),
+                    tls,
+                    tlsSettings != null && tlsSettings.verifyHost());
+        } catch (IOException e) {
+            throw failure("the agent beside the donor, " + donor.host() + " port " + port + ": " + e, e);
+        }
+    }
+
+    private EngineException failure(String reason, Exception e) {
+        return new EngineException(operation + ": " + reason, e);
+    }
+
+    /** Checks that the server can be rebuilt. A stopped server is accepted if an earlier attempt has failed half-way. */
+    private void checkServer() throws EngineException {
+        try (MysqlConnection session = engine.openSession(statementDeadline())) {
+            List<QueryResult> results = session.run(
+                    "SELECT @@global.read_only; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('innodb_data_home_dir',"
+                            + "'innodb_log_group_home_dir','innodb_undo_directory')",
+                    statementDeadline());
+            if (results.get(0).text(0, 0).equals("0")) {
+                throw new EngineException(operation + ": the server takes writes (must be fenced)");
+            }
+            for (int i = 0; i < results.get(1).size(); i++) {
+                String path = results.get(1).text(i, 1);
+                if (!path.isEmpty() && !dataDirectory.resolve(path).normalize().equals(dataDirectory.normalize())) {
+                    throw new EngineException(operation + ": " + results.get(1).text(i, 0) + " is " + path
+                            + " (must be the data directory " + dataDirectory + "): restore it by hand");
+                }
+            }
+            session.run("SET GLOBAL read_only=1", statementDeadline());
+        } catch (MysqlException e) {
+            if (engine.marker().content() == null || engine.isServerRunning()) {
+                throw engine.failure(operation, e);
+            }
+        }
+    }
+
+    /** The size and log state that a donor announces before it sends the copy. */
+    private record BackupHeader(long bytes, String binlogState) {
+        static BackupHeader read(BackupConnection connection, long deadline) throws IOException, EngineException {
+            byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
+            long bytes = 0;
+            while (System.nanoTime() - deadline < 0) {
+                BackupConnection.Frame frame = connection.receive(payload);
+                String text = BackupConnection.text(payload, frame);
+                switch (frame.kind()) {
+                    case BackupConnection.TOTAL_SIZE -> bytes = Long.parseLong(text);
+                    case BackupConnection.BINLOG_STATE -> {
+                        return new BackupHeader(bytes, text);
+                    }
+                    case BackupConnection.FAILED -> throw new IOException("it refuses: " + text);
+                    default -> throw new IOException("it sent a frame of kind " + frame.kind() + " too early");
+                }
+            }
+            throw new IOException("it didn't begin in time");
+        }
+    }
+
+    private void receive(BackupConnection connection, BackupHeader header, List<String> extractCommand)
+            throws IOException, EngineException {
+        Path errorLog = ExternalTools.createTempFile("unpack");
+        Process extractor = new ProcessBuilder(ExternalTools.atLowPriority(extractCommand))
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(errorLog.toFile())
+                .start();
+        // A disk that hangs holds up the program, and that this thread.
+        try (DeadlineTimer timer = new DeadlineTimer(deadline, extractor, connection)) {
+            try (OutputStream out = extractor.getOutputStream()) {
+                pump(connection, header, out);
+            } catch (IOException e) {
+                if (timer.hasExpired()) {
+                    throw new IOException("it took longer than allowed", e);
+                }
+                if (!extractor.isAlive() && extractor.exitValue() != 0) {
+                    throw new IOException("mbstream ended: " + ExternalTools.tail(errorLog), e);
+                }
+                throw e;
+            }
+            int exitCode = ExternalTools.await(extractor, operation + ": mbstream", deadline);
+            if (exitCode != 0) {
+                throw new IOException("mbstream ended with " + exitCode + ": " + ExternalTools.tail(errorLog));
+            }
+        } finally {
+            extractor.destroyForcibly();
+            ExternalTools.deleteQuietly(errorLog);
+        }
+    }
+
+    private void pump(BackupConnection connection, BackupHeader header, OutputStream out) throws IOException {
+        byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
+        BackupPathValidator validator = new BackupPathValidator();
+        long receivedBytes = 0;
+        long reportedBytes = 0;
+        long reportedNanos = System.nanoTime();
+        while (true) {
+            BackupConnection.Frame frame = connection.receive(payload);
+            switch (frame.kind()) {
+                case BackupConnection.DATA -> {
+                    validator.validate(payload, frame.length());
+                    out.write(payload, 0, frame.length());
+                    receivedBytes += frame.length();
+                }
+                case BackupConnection.KEEPALIVE -> {}
+                case BackupConnection.COMPLETE -> {
+                    progress.onProgress("COPY", receivedBytes, Math.max(receivedBytes, header.bytes()));
+                    return;
+                }
+                case BackupConnection.FAILED ->
+                    throw new IOException("the donor: " + BackupConnection.text(payload, frame));
+                default -> throw new IOException("a frame of kind " + frame.kind());
+            }
+            long now = System.nanoTime();
+            if (now - reportedNanos >= PROGRESS_INTERVAL_NANOS
+                    || receivedBytes - reportedBytes >= PROGRESS_INTERVAL_BYTES) {
+                reportedNanos = now;
+                reportedBytes = receivedBytes;
+                progress.onProgress("COPY", receivedBytes, Math.max(receivedBytes, header.bytes()));
+            }
+        }
+    }
+
+    /** Kills the process and closes the link when the time is over, so that no thread goes on waiting for either. */
+    private static final class DeadlineTimer implements AutoCloseable {
+        private final CountDownLatch cancelled = new CountDownLatch(1);
+        private volatile boolean expired;
+
+        DeadlineTimer(long deadline, Process process, BackupConnection connection) {
+            Thread thread = new Thread(
+                    () -> {
+                        try {
+                            if (!cancelled.await(Math.max(0, deadline - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                                expired = true;
+                                process.destroyForcibly();
+                                connection.close();
+                            }
+                        } catch (InterruptedException | IOException e) {
+                            LOG.warn("ending a copy that took too long", e);
+                        }
+                    },
+                    "copy-deadline");
+            thread.setDaemon(true);
+            thread.start();
+        }
+
+        boolean hasExpired() {
+            return expired;
+        }
+
+        @Override
+        public void close() {
+            cancelled.countDown();
+        }
+    }
+
+    /** The copy's position: the last column of its info file's only line. There is none if the donor has no binary log. */
+    private String readPosition(Path incoming) throws IOException, EngineException {
+        Path file = incoming.resolve("xtrabackup_binlog_info");
+        if (!Files.exists(file)) {
+            file = incoming.resolve("mariadb_backup_binlog_info");
+        }
+        String text;
+        try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+            text = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
+        String[] columns = text.strip().split("\t", -1);
+        if (columns.length < 3 || columns[2].isBlank()) {
+            throw new EngineException(
+                    operation + ": the copy doesn't say its GTID position, so the donor has never written one");
+        }
+        return columns[2].strip();
+    }
+
+    private void stopServer(String command) throws EngineException {
+        if (!engine.isServerRunning()) {
+            return;
+        }
+        LOG.warn("{}: stopping the server", operation);
+        ExternalTools.runShell(operation + ": server.stop-command", command, deadline);
+        long stopDeadline = Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS);
+        while (engine.isServerRunning()) {
+            if (System.nanoTime() - stopDeadline >= 0) {
+                throw new EngineException(operation + ": the server still runs after server.stop-command");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    /** Waits for the server, gives it the copy's position, and leaves it fenced and following nobody. */
+    private void finish(String binlogState, String position, Path oldDataDirectory)
+            throws EngineException, IOException {
+        String mergedState = mergeBinlogState(binlogState, position);
+        String statements =
+                // Binary logs may be elsewhere than the data, and those of the time before are still there.
+                "SET GLOBAL read_only=1; STOP ALL SLAVES; RESET SLAVE ALL; RESET MASTER;"
+                        + "SET GLOBAL gtid_binlog_state=" + SqlEngine.quote(mergedState)
+                        + "; SET GLOBAL gtid_slave_pos=" + SqlEngine.quote(position);
+        while (true) {
+            try (MysqlConnection session = awaitServer(oldDataDirectory)) {
+                session.run(statements, deadline);
+                break;
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.LOST || System.nanoTime() - deadline >= 0) {
+                    throw engine.failure(operation, e);
+                }
+                // Whoever supervises it starts it again.
+                LOG.warn("{}: the server ended while it was given the copy's position", operation);
+            }
+        }
+        engine.marker().remove();
+        engine.unmanagedChannels().onLostInRebuild(unmanagedChannels);
+        LOG.info("{}: done: it holds {}", operation, mergedState);
+    }
+
+    private MysqlConnection awaitServer(Path oldDataDirectory) throws EngineException {
+        while (true) {
+            try {
+                return engine.openSession(statementDeadline());
+            } catch (MysqlException e) {
+                if (System.nanoTime() - deadline >= 0) {
+                    throw new EngineException(
+                            operation + ": the server doesn't answer after it was started with the copy ("
+                                    + e.getMessage()
+                                    + "): its own log says why; what it held before is in " + oldDataDirectory
+                                    + ", and the next rebuild deletes it",
+                            e);
+                }
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+        }
+    }
+
+    /**
+     * The newest known GTID of each server in each domain. Without the earlier writers, a server made from a copy would seem to lack
+     * their transactions. A domain's newest GTID must come last.
+     */
+    private static String mergeBinlogState(String binlogState, String position) {
+        MariadbGtidSet all = ((MariadbGtidSet) PositionKind.MARIADB_GTID.parse(binlogState))
+                .union((MariadbGtidSet) PositionKind.MARIADB_GTID.parse(position));
+        return Arrays.stream(all.toString().split(",", -1))
+                .sorted(Comparator.<String>comparingLong(gtid -> gtidField(gtid, 0))
+                        .thenComparingLong(gtid -> gtidField(gtid, 2)))
+                .collect(Collectors.joining(","));
+    }
+
+    private static long gtidField(String gtid, int field) {
+        return Long.parseLong(gtid.split("-", -1)[field]);
+    }
+
+    private static long statementDeadline() {
+        return System.nanoTime() + STATEMENT_TIMEOUT_NANOS;
+    }
+}

@@ -1,0 +1,560 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.haarbiter.agent.process.UnixSocket;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One session with the server. A statement whose answer doesn't come in time stays outstanding: the same answer can be
+ * awaited again. Deadlines are by {@link System#nanoTime}. One thread at a time, but {@link #shutdown} from any.
+ */
+final class MysqlConnection implements AutoCloseable {
+    private static final int LONG_PASSWORD = 0x1;
+    private static final int LONG_FLAG = 0x4;
+    private static final int PROTOCOL_41 = 0x200;
+    private static final int TLS = 0x800;
+    private static final int TRANSACTIONS = 0x2000;
+    private static final int SECURE_CONNECTION = 0x8000;
+    private static final int MULTI_STATEMENTS = 0x10000;
+    private static final int MULTI_RESULTS = 0x20000;
+    private static final int PLUGIN_AUTH = 0x80000;
+    private static final int CAPABILITIES = LONG_PASSWORD
+            | LONG_FLAG
+            | PROTOCOL_41
+            | TRANSACTIONS
+            | SECURE_CONNECTION
+            | MULTI_STATEMENTS
+            | MULTI_RESULTS
+            | PLUGIN_AUTH;
+    private static final int UTF8MB4 = 45;
+    private static final int MORE_RESULTS = 0x8;
+    private static final int MAX_PACKET_BYTES = 0xffffff;
+    private static final byte COM_QUIT = 1;
+    private static final byte COM_QUERY = 3;
+    private static final byte COM_BINLOG_DUMP = 0x12;
+
+    /** Where the first event of a binary log stands. */
+    private static final int FIRST_EVENT_OFFSET = 4;
+
+    /** The byte by which {@code caching_sha2_password} asks for the server's public key. */
+    private static final byte REQUEST_PUBLIC_KEY = 2;
+
+    /** The clients' error number for an account whose authentication plugin isn't known here. */
+    static final int UNKNOWN_PLUGIN = 2059;
+
+    /** The time limit of a write. Writes don't wait: the data fits into the socket's buffer, unless the server reads nothing at all. */
+    private static final long WRITE_TIMEOUT_NANOS = 20_000_000;
+
+    private enum Stage {
+        GREETING,
+        AUTHENTICATING,
+        READY
+    }
+
+    private enum ResultState {
+        HEAD,
+        COLUMNS,
+        COLUMNS_END,
+        ROWS
+    }
+
+    private final MysqlTransport transport;
+    private String user;
+    private String password;
+    private final byte[] chunk = new byte[16 * 1024];
+    private byte[] buffer = new byte[16 * 1024];
+    private int bufferStart;
+    private int bufferEnd;
+    private long responseBytes;
+    private int sequence;
+    private Stage stage = Stage.GREETING;
+    private String serverVersion = "";
+    private long connectionId;
+    private String plugin = "";
+    private byte[] nonce = {};
+
+    /** The reason why the account is withheld from the other end; null if it isn't withheld. */
+    private @Nullable String trustFailure;
+
+    private volatile boolean pending = true;
+
+    /** The query that was sent last; null if the last statements were not resumable. */
+    private @Nullable ResumableQuery lastQuery;
+
+    /** The passwords in the statements under way, which must appear in no message. The statements themselves aren't kept. */
+    private List<String> secrets = List.of();
+
+    private final SqlChangeLog changeLog = new SqlChangeLog();
+
+    private ResultState resultState = ResultState.HEAD;
+    private int columnsLeft;
+    private QueryResult rows = new QueryResult();
+    private List<QueryResult> results = new ArrayList<>();
+
+    private MysqlConnection(MysqlTransport transport, String user, String password) {
+        this.transport = transport;
+        this.user = user;
+        this.password = password;
+    }
+
+    /** Connects, without waiting; {@link #login} comes next. */
+    static MysqlConnection connect(Path path, String user, String password) throws IOException {
+        return wrap(new MysqlTransport.Local(UnixSocket.connect(path)), user, password);
+    }
+
+    /** A session over an existing connection, which is closed with the session. */
+    static MysqlConnection wrap(MysqlTransport transport, String user, String password) {
+        return new MysqlConnection(transport, user, password);
+    }
+
+    int peerPid() throws IOException {
+        return transport.peerPid();
+    }
+
+    /** The version that the server reports; empty before its greeting. */
+    String serverVersion() {
+        return serverVersion;
+    }
+
+    /** The session's number on the server. */
+    long connectionId() {
+        return connectionId;
+    }
+
+    boolean isReady() {
+        return stage == Stage.READY;
+    }
+
+    /** An answer is still to come. */
+    boolean isPending() {
+        return pending;
+    }
+
+    /** Logs in. After NO_ANSWER it can be called again, and carries on. */
+    void login(long deadlineNanos) throws MysqlException {
+        try {
+            while (stage != Stage.READY) {
+                byte[] packet = readPacket(deadlineNanos);
+                try {
+                    handleLoginPacket(packet, deadlineNanos);
+                } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
+                    throw malformedResponse(e);
+                }
+            }
+        } catch (MysqlException e) {
+            checkTrust();
+            throw e;
+        }
+        checkTrust();
+    }
+
+    private void checkTrust() throws MysqlException {
+        if (trustFailure != null) {
+            throw MysqlException.untrusted(trustFailure);
+        }
+    }
+
+    private void handleLoginPacket(byte[] packet, long deadlineNanos) throws MysqlException {
+        int header = packet.length == 0 ? -1 : packet[0] & 0xff;
+        if (header == 0xff) {
+            throw parseError(packet);
+        } else if (stage == Stage.GREETING) {
+            handleGreeting(packet, deadlineNanos);
+        } else if (header == 0x00) {
+            stage = Stage.READY;
+            pending = false;
+        } else {
+            authenticate(header, packet);
+        }
+    }
+
+    /** The problem for an unreadable answer: another program may listen there, or a malicious one. */
+    private static MysqlException malformedResponse(RuntimeException e) {
+        return MysqlException.connectionLost("the server's answer can't be read: " + e);
+    }
+
+    private void handleGreeting(byte[] packet, long deadlineNanos) throws MysqlException {
+        if (packet[0] != 10) {
+            throw MysqlException.connectionLost("the server greets with protocol " + packet[0] + " (must be 10)");
+        }
+        int offset = 1;
+        while (packet[offset] != 0) {
+            offset++;
+        }
+        serverVersion = new String(packet, 1, offset - 1, StandardCharsets.UTF_8);
+        offset++;
+        connectionId = readInt(packet, offset, 4);
+        nonce = new byte[20];
+        System.arraycopy(packet, offset + 4, nonce, 0, 8);
+        // Number 4, nonce 8, filler 1, capabilities 2, charset 1, status 2, capabilities 2, nonce length 1, filler 10.
+        int nonceTailOffset = offset + 4 + 8 + 1 + 2 + 1 + 2 + 2 + 1 + 10;
+        System.arraycopy(packet, nonceTailOffset, nonce, 8, 12);
+        plugin = readString(packet, nonceTailOffset + 13);
+        if (!AuthPlugins.isSupported(plugin)) {
+            // The account's own plugin is asked for in a moment.
+            plugin = "mysql_native_password";
+        }
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        boolean tls = transport.prefersTls() && (readInt(packet, offset + 4 + 8 + 1, 2) & TLS) != 0;
+        writeInt(out, tls ? CAPABILITIES | TLS : CAPABILITIES, 4);
+        writeInt(out, MAX_PACKET_BYTES, 4);
+        writeInt(out, UTF8MB4, 1);
+        writeInt(out, 0, 23);
+        if (tls) {
+            // As far as that it asks for encryption; then it begins again.
+            write(out.toByteArray());
+            sequence++;
+            try {
+                transport.startTls(deadlineNanos);
+            } catch (IOException e) {
+                throw MysqlException.connectionLost("TLS: " + e.getMessage());
+            }
+        }
+        trustFailure = transport.trustFailure();
+        if (trustFailure != null) {
+            // Nobody, without a password, is refused in a friendly way. Whoever hangs up 100 times is blocked with all
+            // of his host.
+            user = "";
+            password = "";
+        }
+        byte[] response = authResponse();
+        out.writeBytes(user.getBytes(StandardCharsets.UTF_8));
+        out.write(0);
+        out.write(response.length);
+        out.writeBytes(response);
+        out.writeBytes(plugin.getBytes(StandardCharsets.UTF_8));
+        out.write(0);
+        write(out.toByteArray());
+        stage = Stage.AUTHENTICATING;
+    }
+
+    private void authenticate(int header, byte[] packet) throws MysqlException {
+        if (header == 0xfe) {
+            plugin = readString(packet, 1);
+            if (!AuthPlugins.isSupported(plugin)) {
+                throw MysqlException.rejected(
+                        UNKNOWN_PLUGIN,
+                        "account " + user + " uses the authentication plugin " + plugin
+                                + " (must be caching_sha2_password, mysql_native_password or the Unix socket's)");
+            }
+            int offset = Math.min(packet.length, 2 + plugin.length());
+            nonce = Arrays.copyOfRange(packet, offset, Math.min(packet.length, offset + 20));
+            write(authResponse());
+        } else if (header == 0x01 && packet.length == 2 && packet[1] == 4) {
+            requireConfidential(true);
+            write(transport.isConfidential() ? AuthPlugins.cleartext(password) : new byte[] {REQUEST_PUBLIC_KEY});
+        } else if (header == 0x01 && packet.length > 2) {
+            if (transport.isConfidential()) {
+                throw MysqlException.connectionLost("the server sent a public key that nobody asked for");
+            }
+            // Whose key it is can't be known: only for who may be told anyhow.
+            requireConfidential(true);
+            write(AuthPlugins.encryptPassword(readString(packet, 1), nonce, password));
+        } else if (header != 0x01) {
+            throw MysqlException.connectionLost("the server sent " + header + " while the agent logged in");
+        }
+    }
+
+    private byte[] authResponse() throws MysqlException {
+        if (AuthPlugins.sendsCleartext(plugin)) {
+            requireConfidential(transport.isConfidential());
+        }
+        return AuthPlugins.authResponse(plugin, nonce, password);
+    }
+
+    /** Throws if the password itself, which is about to be sent, could be overheard or mustn't be told to this server. */
+    private void requireConfidential(boolean confidential) throws MysqlException {
+        if (!password.isEmpty() && !(confidential && transport.allowsPasswordDisclosure())) {
+            throw MysqlException.rejected(
+                    UNKNOWN_PLUGIN, "account " + user + " would tell its password to whoever listens (" + plugin + ")");
+        }
+    }
+
+    /** Ends the session properly, so that the server doesn't log a broken connection. */
+    void quit() throws MysqlException {
+        sequence = 0;
+        write(new byte[] {COM_QUIT});
+    }
+
+    /**
+     * Asks for the oldest binary log from its beginning, as a replica does. Nothing of it is read: only {@link #close} may follow.
+     *
+     * @param serverId unsigned; the server ends what it sends to another replica of that id
+     */
+    void requestBinlogDump(int serverId) throws MysqlException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.write(COM_BINLOG_DUMP);
+        writeInt(out, FIRST_EVENT_OFFSET, 4);
+        // No flags, and no file's name.
+        writeInt(out, 0, 2);
+        writeInt(out, serverId, 4);
+        pending = true;
+        sequence = 0;
+        write(out.toByteArray());
+    }
+
+    /** Sends statements, separated by semicolons, and returns without their results: {@link #await} has them. */
+    void send(String sql) throws MysqlException {
+        if (pending) {
+            throw new IllegalStateException("an earlier statement is still outstanding");
+        }
+        byte[] text = sql.getBytes(StandardCharsets.UTF_8);
+        byte[] packet = new byte[text.length + 1];
+        packet[0] = COM_QUERY;
+        System.arraycopy(text, 0, packet, 1, text.length);
+        pending = true;
+        lastQuery = null;
+        responseBytes = 0;
+
+        secrets = PasswordRedactor.findPasswords(sql);
+        resultState = ResultState.HEAD;
+        results = new ArrayList<>();
+        sequence = 0;
+        write(packet);
+        // After the write, so that the server works while the line is logged.
+        changeLog.onSent(sql);
+    }
+
+    /** The results of what was sent: one for each statement, empty for those without rows. */
+    List<QueryResult> await(long deadlineNanos) throws MysqlException {
+        while (pending) {
+            byte[] packet = readPacket(deadlineNanos);
+            try {
+                handleResultPacket(packet);
+            } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
+                throw malformedResponse(e);
+            }
+        }
+        return results;
+    }
+
+    /** Waits out what is outstanding, then sends and awaits. */
+    List<QueryResult> run(String sql, long deadlineNanos) throws MysqlException {
+        drainPending(deadlineNanos);
+        send(sql);
+        return await(deadlineNanos);
+    }
+
+    /** As {@link #run(String, long)}, but resumes the wait if this query's own response is outstanding. */
+    List<QueryResult> run(ResumableQuery query, long deadlineNanos) throws MysqlException {
+        if (!pending || lastQuery != query) {
+            drainPending(deadlineNanos);
+            send(query.sql());
+            lastQuery = query;
+        }
+        return await(deadlineNanos);
+    }
+
+    /** Waits out what is outstanding; how it ended doesn't matter. */
+    void drainPending(long deadlineNanos) throws MysqlException {
+        if (!pending) {
+            return;
+        }
+        try {
+            await(deadlineNanos);
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REFUSED) {
+                throw e;
+            }
+        }
+    }
+
+    private void handleResultPacket(byte[] packet) throws MysqlException {
+        int header = packet.length == 0 ? -1 : packet[0] & 0xff;
+        if (header == 0xff) {
+            pending = false;
+            changeLog.onRejected();
+            throw parseError(packet);
+        }
+        boolean eof = header == 0xfe && packet.length < 9;
+        switch (resultState) {
+            case HEAD -> {
+                rows = new QueryResult();
+                if (header == 0x00) {
+                    int offset = skipLength(packet, skipLength(packet, 1));
+                    finishResult((int) readInt(packet, offset, 2));
+                } else {
+                    columnsLeft = (int) readLength(packet, 0);
+                    resultState = ResultState.COLUMNS;
+                }
+            }
+            case COLUMNS -> {
+                rows.addColumn(columnName(packet));
+                columnsLeft--;
+                if (columnsLeft == 0) {
+                    resultState = ResultState.COLUMNS_END;
+                }
+            }
+            case COLUMNS_END -> resultState = ResultState.ROWS;
+            case ROWS -> {
+                if (eof) {
+                    finishResult((int) readInt(packet, 3, 2));
+                } else {
+                    rows.addRow(parseRow(packet));
+                }
+            }
+        }
+    }
+
+    private void finishResult(int status) {
+        results.add(rows);
+        resultState = ResultState.HEAD;
+        if ((status & MORE_RESULTS) == 0) {
+            pending = false;
+        }
+    }
+
+    private static String columnName(byte[] packet) {
+        int offset = 0;
+        // Catalogue, schema, table, original table; then the name.
+        for (int i = 0; i < 4; i++) {
+            offset = skipLength(packet, offset) + (int) readLength(packet, offset);
+        }
+        return new String(packet, skipLength(packet, offset), (int) readLength(packet, offset), StandardCharsets.UTF_8);
+    }
+
+    private static List<@Nullable String> parseRow(byte[] packet) {
+        List<@Nullable String> values = new ArrayList<>();
+        int offset = 0;
+        while (offset < packet.length) {
+            if ((packet[offset] & 0xff) == 0xfb) {
+                values.add(null);
+                offset++;
+            } else {
+                int size = (int) readLength(packet, offset);
+                offset = skipLength(packet, offset);
+                values.add(new String(packet, offset, size, StandardCharsets.UTF_8));
+                offset += size;
+            }
+        }
+        return values;
+    }
+
+    private MysqlException parseError(byte[] packet) {
+        int code = (int) readInt(packet, 1, 2);
+        int offset = packet.length > 3 && packet[3] == '#' ? 9 : 3;
+        String message = new String(packet, offset, packet.length - offset, StandardCharsets.UTF_8);
+        return MysqlException.rejected(code, PasswordRedactor.redactMessage(code, message, secrets));
+    }
+
+    /** The next whole packet; on NO_ANSWER the part received so far is kept. */
+    private byte[] readPacket(long deadlineNanos) throws MysqlException {
+        while (true) {
+            if (bufferEnd - bufferStart >= 4) {
+                int size = (int) readInt(buffer, bufferStart, 3);
+                if (size >= MAX_PACKET_BYTES) {
+                    throw MysqlException.connectionLost("the server sent more than 16 MB in one answer");
+                }
+                if (bufferEnd - bufferStart >= 4 + size) {
+                    sequence = (buffer[bufferStart + 3] & 0xff) + 1;
+                    byte[] packet = Arrays.copyOfRange(buffer, bufferStart + 4, bufferStart + 4 + size);
+                    bufferStart += 4 + size;
+                    return packet;
+                }
+            }
+            int count;
+            try {
+                count = transport.read(chunk, 0, chunk.length, deadlineNanos);
+            } catch (IOException e) {
+                throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+            }
+            if (count == 0) {
+                if (deadlineNanos - System.nanoTime() <= 0) {
+                    throw MysqlException.timeout();
+                }
+                continue;
+            }
+            responseBytes += count;
+            if (responseBytes > transport.maxResponseBytes()) {
+                throw MysqlException.connectionLost("it answers with more than was asked (is it a database server?)");
+            }
+            appendToBuffer(count);
+        }
+    }
+
+    private void appendToBuffer(int count) {
+        if (bufferEnd + count > buffer.length) {
+            byte[] next = buffer.length >= bufferEnd - bufferStart + count
+                    ? buffer
+                    : new byte[Math.max(buffer.length * 2, bufferEnd - bufferStart + count)];
+            System.arraycopy(buffer, bufferStart, next, 0, bufferEnd - bufferStart);
+            bufferEnd -= bufferStart;
+            bufferStart = 0;
+            buffer = next;
+        }
+        System.arraycopy(chunk, 0, buffer, bufferEnd, count);
+        bufferEnd += count;
+    }
+
+    private void write(byte[] payload) throws MysqlException {
+        byte[] packet = new byte[payload.length + 4];
+        packet[0] = (byte) payload.length;
+        packet[1] = (byte) (payload.length >> 8);
+        packet[2] = (byte) (payload.length >> 16);
+        packet[3] = (byte) sequence;
+        System.arraycopy(payload, 0, packet, 4, payload.length);
+        try {
+            transport.write(packet, packet.length, System.nanoTime() + WRITE_TIMEOUT_NANOS);
+        } catch (IOException e) {
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static void writeInt(ByteArrayOutputStream out, int value, int bytes) {
+        for (int i = 0; i < bytes; i++) {
+            out.write(i < 4 ? value >> (8 * i) : 0);
+        }
+    }
+
+    private static long readInt(byte[] data, int offset, int bytes) {
+        long value = 0;
+        for (int i = bytes - 1; i >= 0; i--) {
+            value = value << 8 | (data[offset + i] & 0xff);
+        }
+        return value;
+    }
+
+    private static long readLength(byte[] data, int offset) {
+        int first = data[offset] & 0xff;
+        return switch (first) {
+            case 0xfc -> readInt(data, offset + 1, 2);
+            case 0xfd -> readInt(data, offset + 1, 3);
+            case 0xfe -> readInt(data, offset + 1, 8);
+            default -> first;
+        };
+    }
+
+    private static int skipLength(byte[] data, int offset) {
+        return offset
+                + switch (data[offset] & 0xff) {
+                    case 0xfc -> 3;
+                    case 0xfd -> 4;
+                    case 0xfe -> 9;
+                    default -> 1;
+                };
+    }
+
+    private static String readString(byte[] data, int offset) {
+        int eof = offset;
+        while (eof < data.length && data[eof] != 0) {
+            eof++;
+        }
+        return offset >= data.length ? "" : new String(data, offset, eof - offset, StandardCharsets.UTF_8);
+    }
+
+    /** Makes a wait in another thread end at once. */
+    void shutdown() {
+        transport.shutdown();
+    }
+
+    @Override
+    public void close() {
+        transport.close();
+    }
+}

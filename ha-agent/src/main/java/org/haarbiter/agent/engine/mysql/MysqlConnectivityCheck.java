@@ -1,0 +1,184 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.ConnectFailure;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tries another server of the group as a replica here would: whether it is there, and takes the replication account. */
+final class MysqlConnectivityCheck {
+    private static final Logger LOG = LoggerFactory.getLogger(MysqlConnectivityCheck.class);
+
+    private static final int TOO_MANY_CONNECTIONS = 1040;
+    private static final int HOST_BLOCKED = 1129;
+    private static final int HOST_NOT_ALLOWED = 1130;
+    private static final int SHUTTING_DOWN = 1053;
+    private static final int TOO_MANY_USER_CONNECTIONS = 1203;
+    private static final int USER_LIMIT_REACHED = 1226;
+    private static final int MUST_CHANGE_PASSWORD = 1820;
+    private static final int PASSWORD_EXPIRED = 1862;
+    private static final int ACCOUNT_LOCKED = 3118;
+    private static final int MARIADB_ACCOUNT_LOCKED = 4151;
+    private static final int OFFLINE_MODE = 3032;
+    private static final int SECURE_TRANSPORT_REQUIRED = 3159;
+
+    /** Matches the right to replicate, but not the right to administer replicas, whose name begins in the same way. */
+    private static final Pattern REPLICATION_GRANT =
+            Pattern.compile("REPLICATION SLAVE(,| ON)|ALL PRIVILEGES ON \\*\\.\\*");
+
+    private final MysqlSettings settings;
+    private final HostPort server;
+    private final boolean mariadb;
+    private final long deadline;
+    private @Nullable ConfigSnapshot remoteConfig;
+
+    MysqlConnectivityCheck(MysqlSettings settings, HostPort server, boolean mariadb, long deadlineNanos) {
+        this.settings = settings;
+        this.server = server;
+        this.mariadb = mariadb;
+        this.deadline = deadlineNanos;
+    }
+
+    /**
+     * The reason why a replica couldn't follow that server; null if it could, as far as can be told from here.
+     *
+     * @param localIdentity the names of the server beside this agent; null if unknown
+     * @param usesClientCertificate true if replicas here show a certificate of their own, which the agent hasn't got
+     */
+    @Nullable
+    ConnectivityFailure run(@Nullable SqlServerIdentity localIdentity, boolean usesClientCertificate) {
+        try {
+            SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
+            ConnectivityFailure failure = logIn(verifier, localIdentity, usesClientCertificate);
+            if (failure == null || verifier.context() != null) {
+                return failure;
+            }
+            // A connection that a person set up may be encrypted all the same, and stays so.
+            return logIn(SourceTlsVerifier.encryptOnly(mariadb), localIdentity, usesClientCertificate) == null
+                    ? null
+                    : failure;
+        } catch (IOException | GeneralSecurityException e) {
+            LOG.debug(
+                    "the certificates of replication-ca-file can't be read, which the check of the settings tells", e);
+            return logIn(SourceTlsVerifier.rejectAll(), null, true);
+        }
+    }
+
+    /** The settings that the other server's clients rely on; null until that server has let the account in. */
+    @Nullable
+    ConfigSnapshot remoteConfig() {
+        return remoteConfig;
+    }
+
+    /**
+     * Tries to log in at the other server with the replication account.
+     *
+     * @param greetingOnly true if nothing can be concluded about the account
+     */
+    private @Nullable ConnectivityFailure logIn(
+            SourceTlsVerifier verifier, @Nullable SqlServerIdentity localIdentity, boolean greetingOnly) {
+        try (MysqlConnection session = MysqlConnection.wrap(
+                TcpTransport.connect(server, verifier, deadline),
+                settings.replication().user(),
+                settings.replication().password())) {
+            try {
+                session.login(deadline);
+                ConnectivityFailure failure = checkServer(session, localIdentity);
+                session.quit();
+                return failure;
+            } catch (MysqlException e) {
+                return greetingOnly && e.code() != HOST_NOT_ALLOWED && e.code() != HOST_BLOCKED ? null : toFailure(e);
+            }
+        } catch (IOException e) {
+            return ConnectivityFailure.unreachable(ConnectFailure.message(server, e, "bind_address and port"));
+        }
+    }
+
+    private @Nullable ConnectivityFailure toFailure(MysqlException e) {
+        String account = settings.replication().user();
+        return switch (e.kind()) {
+            case NO_ANSWER -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
+            case LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
+            case REFUSED ->
+                switch (e.code()) {
+                    // Whoever is fenced says so only to an account that it knows.
+                    case OFFLINE_MODE -> null;
+                    case USER_LIMIT_REACHED ->
+                        String.valueOf(e.getMessage()).contains("per_hour")
+                                ? ConnectivityFailure.rejected(account
+                                        + " has logged in there as often as it may in an hour: "
+                                        + alterUserSql("WITH MAX_CONNECTIONS_PER_HOUR 0"))
+                                : null;
+                    case PASSWORD_EXPIRED, MUST_CHANGE_PASSWORD ->
+                        ConnectivityFailure.rejected("the password of " + account + " has expired there: "
+                                + alterUserSql("PASSWORD EXPIRE NEVER"));
+                    case ACCOUNT_LOCKED, MARIADB_ACCOUNT_LOCKED ->
+                        ConnectivityFailure.rejected(account + " is locked there: " + alterUserSql("ACCOUNT UNLOCK"));
+                    // These pass, and its own agent tells of them.
+                    case TOO_MANY_CONNECTIONS, TOO_MANY_USER_CONNECTIONS, SHUTTING_DOWN -> null;
+                    case MysqlConnection.UNKNOWN_PLUGIN -> null;
+                    case MysqlException.ACCESS_DENIED ->
+                        ConnectivityFailure.rejected(account + " can't log in there (error " + e.code()
+                                + "): ALTER USER, or mend replication-credentials-file");
+                    case SECURE_TRANSPORT_REQUIRED ->
+                        ConnectivityFailure.rejected(account + " can't log in there without TLS: set replication-tls");
+                    default -> ConnectivityFailure.rejected(account + " can't log in there: " + e.getMessage());
+                };
+        };
+    }
+
+    /**
+     * The statements that mend the replication account on a primary whose commits wait for the locked-out replicas. A logged ALTER USER
+     * would wait for them too, and block all logins meanwhile. So it runs on the primary alone first, and for all servers once the
+     * replicas are in.
+     */
+    private String alterUserSql(String clause) {
+        String statement = "ALTER USER " + settings.replication().user() + " " + clause;
+        return "SET sql_log_bin=0; " + statement + "; DO SLEEP(5); SET sql_log_bin=1; " + statement;
+    }
+
+    private @Nullable ConnectivityFailure checkServer(
+            MysqlConnection session, @Nullable SqlServerIdentity localIdentity) throws MysqlException {
+        try {
+            if (localIdentity != null) {
+                SqlServerIdentity remoteIdentity = SqlServerIdentity.of(
+                        session.run(SqlServerIdentity.sql(mariadb), deadline).get(0));
+                if (remoteIdentity.location().equals(localIdentity.location())) {
+                    return ConnectivityFailure.unreachable(
+                            server + " leads to the replica itself: 'address' must be one that others reach");
+                }
+                String conflict = remoteIdentity.conflictWith(localIdentity);
+                if (conflict != null) {
+                    return ConnectivityFailure.rejected(conflict);
+                }
+                remoteConfig = SqlConfigReader.parse(session.run(SqlConfigReader.SQL, deadline));
+            }
+            QueryResult grants = session.run("SHOW GRANTS", deadline).get(0);
+            for (int i = 0; i < grants.size(); i++) {
+                // What a role gives doesn't show.
+                if (!grants.text(i, 0).contains(" ON ")
+                        || REPLICATION_GRANT.matcher(grants.text(i, 0)).find()) {
+                    return null;
+                }
+            }
+            return ConnectivityFailure.rejected(
+                    settings.replication().user() + " may not replicate there: GRANT REPLICATION SLAVE ON *.* TO "
+                            + settings.replication().user());
+        } catch (IndexOutOfBoundsException e) {
+            LOG.debug("asking {}", server, e);
+            return ConnectivityFailure.unreachable(server + " doesn't answer as a server of MySQL or MariaDB does");
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REFUSED) {
+                throw e;
+            }
+            LOG.debug("asking {} what the account may do", server, e);
+            return null;
+        }
+    }
+}

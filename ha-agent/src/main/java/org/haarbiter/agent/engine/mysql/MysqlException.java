@@ -1,0 +1,67 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.Set;
+import org.haarbiter.common.model.text.TextSanitizer;
+
+/**
+ * The failure of a statement. The message may be shown to anybody: it never contains the statement, which may hold a password. The
+ * caller says what the step was. A server's text may come from another host, so it can't add lines of its own.
+ */
+final class MysqlException extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    /** The code of a server that doesn't take an account's password, or doesn't know the account. */
+    static final int ACCESS_DENIED = 1045;
+
+    /** The error codes for a refused account: access denied, an expired password, or a locked account. */
+    static final Set<Integer> ACCOUNT_ERRORS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
+
+    /** The three kinds of failure, each of which means something else about the server. */
+    enum Kind {
+        /** The server answered with an error. */
+        REFUSED,
+        /** No answer yet; the statement is still outstanding and its answer can be awaited again. */
+        NO_ANSWER,
+        /** The connection has ended. */
+        LOST
+    }
+
+    private final Kind kind;
+    private final int code;
+
+    private MysqlException(Kind kind, int code, String message) {
+        super(TextSanitizer.sanitize(message), null, false, false);
+        this.kind = kind;
+        this.code = code;
+    }
+
+    static MysqlException rejected(int code, String message) {
+        return new MysqlException(Kind.REFUSED, code, "error " + code + ": " + message);
+    }
+
+    /** A problem for a server that answers, but hasn't proved to be the right one. */
+    static MysqlException untrusted(String reason) {
+        return new MysqlException(Kind.REFUSED, 0, reason);
+    }
+
+    static MysqlException timeout() {
+        return new MysqlException(Kind.NO_ANSWER, 0, "no answer in time");
+    }
+
+    static MysqlException timeout(String reason) {
+        return new MysqlException(Kind.NO_ANSWER, 0, "no answer in time: " + reason);
+    }
+
+    static MysqlException connectionLost(String message) {
+        return new MysqlException(Kind.LOST, 0, message);
+    }
+
+    Kind kind() {
+        return kind;
+    }
+
+    /** The server's error number; 0 where it said none. */
+    int code() {
+        return code;
+    }
+}

@@ -1,0 +1,101 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+
+/** The problems and promotion blockers found in one check of a server. */
+final class ProblemCollector {
+    /** The remedy for a setting that only a restart clears. */
+    static final String REMOVE_REMEDY = "Remove it from the configuration file and restart the server.";
+
+    /** The steps that repair a running replica whose data differs from its primary's, to complete a sentence. */
+    static final String REBUILD_REMEDY =
+            "take the member out of service with 'hactl fence', and run 'hactl rebuild' with --no-wait.";
+
+    /** Longer values are cut: a message is one line. */
+    private static final int MAX_VALUE_LENGTH = 30;
+
+    private final List<Problem> blockers = new ArrayList<>();
+    private final List<Problem> problems = new ArrayList<>();
+    private boolean lastResort;
+    private boolean rejectsReads;
+
+    /** Adds a fault that keeps the server from doing a primary's work. */
+    void addBlocker(Problem problem) {
+        blockers.add(problem);
+    }
+
+    /** Adds a fault with which the server can still be a primary. */
+    void addProblem(Problem problem) {
+        problems.add(problem);
+    }
+
+    /**
+     * Notes that the server applies changes late on purpose. Its agent can remove the delay, and does so if no other member could become
+     * the primary without a loss.
+     */
+    void addReplicationDelay(long seconds, String statements) {
+        addLastResort(Problem.warning(
+                ProblemCode.DELAYED_REPLICA,
+                "The replica applies changes " + seconds + " s late.",
+                "To remove the delay, run: " + statements));
+    }
+
+    /** Marks the server as the last choice: any other member with as much data is the better primary. */
+    void addLastResort(Problem cause) {
+        lastResort = true;
+        problems.add(new Problem(
+                cause.code(),
+                cause.severity(),
+                cause.subject(),
+                cause.message() + " The member is promoted last.",
+                cause.remedy(),
+                cause.command()));
+    }
+
+    /** Adds a fault because of which no reader should be sent to the server. */
+    void addReadBlocker(Problem problem) {
+        rejectsReads = true;
+        problems.add(problem);
+    }
+
+    boolean rejectsReads() {
+        return rejectsReads;
+    }
+
+    boolean isLastResort() {
+        return lastResort;
+    }
+
+    /** Adds the fault as an obstacle if the flag is set, otherwise as a problem. */
+    void add(boolean isBlocker, Problem problem) {
+        (isBlocker ? blockers : problems).add(problem);
+    }
+
+    /** Adds the findings of another check. */
+    void addAll(ProblemCollector other) {
+        blockers.addAll(other.blockers);
+        problems.addAll(other.problems);
+        lastResort |= other.lastResort;
+        rejectsReads |= other.rejectsReads;
+    }
+
+    List<Problem> blockers() {
+        return blockers;
+    }
+
+    List<Problem> problems() {
+        return problems;
+    }
+
+    /** The remedy that adds these options to the server's configuration file. */
+    static String configRemedy(String options) {
+        return "Add " + options + " to the configuration file and restart the server.";
+    }
+
+    static String abbreviate(String value) {
+        return value.length() <= MAX_VALUE_LENGTH ? value : value.substring(0, MAX_VALUE_LENGTH) + "...";
+    }
+}

@@ -1,0 +1,34 @@
+package org.haarbiter.agent.engine.mysql;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The names by which replication tells servers apart.
+ *
+ * @param serverId {@code server_id}, which must differ between servers
+ * @param uuid {@code server_uuid}; empty on MariaDB, which has none
+ * @param location host, port and data directory: equal only for the same server
+ */
+record SqlServerIdentity(String serverId, String uuid, String location) {
+
+    /** The query whose result {@link #of} reads. */
+    static String sql(boolean mariadb) {
+        return "SELECT @@server_id, " + (mariadb ? "''" : "@@server_uuid")
+                + ", CONCAT(@@hostname, ' ', @@port, ' ', @@datadir)";
+    }
+
+    static SqlServerIdentity of(QueryResult row) {
+        return new SqlServerIdentity(row.text(0, 0), row.text(0, 1), row.text(0, 2));
+    }
+
+    /** The reason why two servers with these names can't follow each other, with the remedy; null if they can. */
+    @Nullable
+    String conflictWith(SqlServerIdentity other) {
+        if (!uuid.isEmpty() && uuid.equals(other.uuid)) {
+            return "both have one server_uuid: stop one, delete auto.cnf in its data directory, and start it";
+        }
+        return serverId.equals(other.serverId)
+                ? "both have server_id " + serverId + ": SET GLOBAL server_id=N on one, and in its configuration file"
+                : null;
+    }
+}

@@ -1,0 +1,184 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Examines the applications' tables. The primary's agent reports tables that replicas are slow with, or lose. Every agent reports
+ * which tables exist, so that the masters see what a replica lacks. One thread.
+ */
+final class TableChecks {
+    private static final Logger LOG = LoggerFactory.getLogger(TableChecks.class);
+
+    /**
+     * The size from which a table without a key is reported. A replica scans such a table for every few changed rows; on a smaller one
+     * nobody notices.
+     */
+    private static final int LARGE_TABLE_BYTES = 64 << 20;
+
+    private static final int MAX_REPORTED = 3;
+
+    /** The server's own databases. */
+    private static final String SYSTEM_SCHEMAS = "('mysql', 'sys')";
+
+    /**
+     * The queries about tables. They ask whether the server is read-only, then for the largest tables without any key to find a row by.
+     * Then come each database's table count with a digest of the names, and the same for indexes with their columns. Needs
+     * {@code SELECT ON mysql.*}.
+     */
+    private static final String SQL =
+            "SELECT @@global.read_only;SELECT CONCAT(database_name, '.', table_name) FROM mysql.innodb_index_stats"
+                    + " WHERE index_name='GEN_CLUST_INDEX' AND stat_name='size' AND stat_value * @@innodb_page_size >= "
+                    + LARGE_TABLE_BYTES + " AND database_name NOT IN " + SYSTEM_SCHEMAS
+                    + " ORDER BY stat_value DESC LIMIT " + MAX_REPORTED
+                    // InnoDB lists a table there as it is made, wherever statistics are kept, which is the default.
+                    + ";SELECT database_name, CONCAT(COUNT(*), '-', HEX(BIT_XOR(CRC32(LOWER(table_name)))))"
+                    + " FROM mysql.innodb_table_stats WHERE @@global.innodb_stats_persistent=1 AND database_name NOT IN "
+                    + SYSTEM_SCHEMAS
+                    + " AND table_name NOT LIKE '#%' GROUP BY database_name ORDER BY database_name"
+                    + ";SELECT database_name, CONCAT(COUNT(*), '-', HEX(BIT_XOR(CRC32(LOWER("
+                    + "CONCAT_WS(' ', table_name, index_name, stat_description))))))"
+                    + " FROM mysql.innodb_index_stats WHERE @@global.innodb_stats_persistent=1 AND database_name NOT IN "
+                    + SYSTEM_SCHEMAS
+                    + " AND stat_name LIKE 'n\\_diff%' AND table_name NOT LIKE '#%' GROUP BY database_name";
+
+    /** The query for read-only databases, which MariaDB doesn't have. */
+    private static final String READ_ONLY_SCHEMAS_SQL =
+            ";SELECT SCHEMA_NAME FROM information_schema.SCHEMATA_EXTENSIONS"
+                    + " WHERE OPTIONS LIKE '%READ ONLY=1%' ORDER BY SCHEMA_NAME";
+
+    private static final Pattern SAFE_NAME = Pattern.compile("[\\w$]+\\.[\\w$]+");
+    private static final Pattern ENCODED_CHAR = Pattern.compile("@([0-9a-f]{4})");
+
+    private final boolean mariadb;
+
+    /** The MyISAM tables, found by their files: no statement lists them without a right to all data. */
+    private final List<String> myisamTables;
+
+    private final TreeMap<String, String> comparedValues = new TreeMap<>();
+
+    /** Looks for MyISAM tables in the data directory; finds none if the agent can't read the files. */
+    TableChecks(Path dataDirectory, boolean mariadb) {
+        this.mariadb = mariadb;
+        this.myisamTables = findMyisamTables(dataDirectory);
+    }
+
+    /** The queries whose results go to {@link #check}. */
+    String sql() {
+        return mariadb ? SQL : SQL + READ_ONLY_SCHEMAS_SQL;
+    }
+
+    void check(List<QueryResult> results, List<Problem> problems) {
+        comparedValues.put(ConfigSnapshot.TABLES, digests(results.get(2)));
+        comparedValues.put(ConfigSnapshot.INDEXES, digests(results.get(3)));
+        if (!mariadb) {
+            QueryResult readOnlySchemas = results.get(4);
+            TreeMap<String, String> names = new TreeMap<>();
+            for (int i = 0; i < readOnlySchemas.size(); i++) {
+                names.put(readOnlySchemas.text(i, 0), "");
+            }
+            comparedValues.put(ConfigSnapshot.READ_ONLY, ConfigSnapshot.formatList(names));
+        }
+        if (!results.get(0).text(0, 0).equals("0")) {
+            return;
+        }
+        QueryResult keyless = results.get(1);
+        for (int i = 0; i < keyless.size(); i++) {
+            problems.add(Problem.info(
+                    ProblemCode.TABLE_WITHOUT_PRIMARY_KEY,
+                    TextSanitizer.sanitize(keyless.text(i, 0))
+                            + " has no primary key. Replicas apply large changes to it slowly, which delays a switch.",
+                    "Run: " + alterTableSql(keyless.text(i, 0), "ADD PRIMARY KEY ...")));
+        }
+        for (String table : myisamTables) {
+            problems.add(Problem.info(
+                    ProblemCode.MYISAM_TABLE,
+                    TextSanitizer.sanitize(table) + " is a MyISAM table. Replication can stop at it after a crash"
+                            + (mariadb ? "." : ", and no replica can be rebuilt."),
+                    "Run: " + alterTableSql(table, "ENGINE=InnoDB")));
+        }
+    }
+
+    private static String digests(QueryResult databases) {
+        TreeMap<String, String> digests = new TreeMap<>();
+        for (int i = 0; i < databases.size(); i++) {
+            digests.put(databases.text(i, 0), databases.text(i, 1));
+        }
+        return ConfigSnapshot.formatList(digests);
+    }
+
+    /**
+     * The ALTER TABLE statement for a message, without the table's name unless that is plain. Operators paste the statement, and any
+     * user who may create tables chooses their names.
+     */
+    private static String alterTableSql(String table, String clause) {
+        return "ALTER TABLE " + (SAFE_NAME.matcher(table).matches() ? table : "...") + " " + clause;
+    }
+
+    /**
+     * Adds the values to compare, and the tables that a copy of this server would lack. The clone plugin leaves MyISAM tables empty;
+     * MariaDB's backup copies them.
+     */
+    ConfigSnapshot addTo(ConfigSnapshot config) {
+        ConfigSnapshot result = config;
+        for (Map.Entry<String, String> entry : comparedValues.entrySet()) {
+            result = result.with(entry.getKey(), entry.getValue());
+        }
+        return mariadb || myisamTables.isEmpty()
+                ? result
+                : result.with(ConfigSnapshot.UNCLONED_TABLES, String.join(", ", myisamTables));
+    }
+
+    private static List<String> findMyisamTables(Path dataDirectory) {
+        List<String> found = new ArrayList<>();
+        for (Path database : listFiles(dataDirectory, "*")) {
+            String name = String.valueOf(database.getFileName());
+            if (Files.isDirectory(database)
+                    && !List.of("mysql", "sys", "performance_schema").contains(name)) {
+                for (Path file : listFiles(database, "*.MYD")) {
+                    if (file.toFile().length() > 0) {
+                        found.add(decodeName(name) + "." + decodeName(String.valueOf(file.getFileName())));
+                    }
+                }
+            }
+        }
+        return found.stream().distinct().sorted().limit(MAX_REPORTED).toList();
+    }
+
+    /**
+     * The directory's matching entries; none if it can't be read. A file system has directories of its own, and databases may be dropped
+     * meanwhile.
+     */
+    private static List<Path> listFiles(Path directory, String pattern) {
+        List<Path> found = new ArrayList<>();
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, pattern)) {
+            files.forEach(found::add);
+        } catch (IOException | DirectoryIteratorException e) {
+            LOG.debug("looking for tables of MyISAM", e);
+        }
+        return found;
+    }
+
+    /** The name that users know for a stored name: without the file ending and the partition, and with encoded characters decoded. */
+    private static String decodeName(String fileName) {
+        return ENCODED_CHAR
+                .matcher(fileName.replaceFirst("(#[Pp]#.*)?\\.MYD$", ""))
+                .replaceAll(
+                        match -> Matcher.quoteReplacement(String.valueOf((char) Integer.parseInt(match.group(1), 16))));
+    }
+}

@@ -1,0 +1,96 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.util.List;
+import java.util.Locale;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+
+/** The rights that the agent's account needs on the server, and no more. */
+final class AclRequirements {
+    private static final List<String> ACL_RULES = List.of(
+            "+ping",
+            "+info",
+            "+replicaof",
+            "+client|id",
+            "+client|list",
+            "+client|kill",
+            "+client|pause",
+            "+client|unpause",
+            "+config|get",
+            "+config|set",
+            "+script|kill",
+            "+function|kill",
+            "+bgsave",
+            "+failover|abort",
+            "+acl|dryrun",
+            "+acl|list");
+
+    /** The commands that the agent uses, including the one to log in. Each may have another name on the server ({@code rename-command}). */
+    static final List<String> COMMANDS = List.of(
+            "ACL", "AUTH", "BGSAVE", "CLIENT", "CONFIG", "FAILOVER", "FUNCTION", "INFO", "PING", "REPLICAOF", "SCRIPT");
+
+    /**
+     * Each command in a form that the server refuses without doing anything: one that isn't allowed is refused as NOPERM.
+     */
+    static final List<String[]> NO_OP_COMMANDS = List.<String[]>of(
+            new String[] {"REPLICAOF", "127.0.0.1", "no-port"},
+            new String[] {"CLIENT", "LIST", "TYPE", "no-type"},
+            new String[] {"CLIENT", "KILL", "ID", "0"},
+            new String[] {"CLIENT", "PAUSE", "no-number", "WRITE"},
+            new String[] {"CONFIG", "SET", "no-such-setting", "0"},
+            new String[] {"BGSAVE", "no-such-argument"});
+
+    /** The commands that have no harmless form. {@code ACL DRYRUN} checks them, if the account may use it. */
+    static final List<String[]> DRY_RUN_COMMANDS = List.<String[]>of(
+            new String[] {"CLIENT", "UNPAUSE"},
+            new String[] {"SCRIPT", "KILL"},
+            new String[] {"FUNCTION", "KILL"},
+            new String[] {"FAILOVER", "ABORT"});
+
+    /** The commands that a server must allow to its replicas' account. */
+    static final List<String[]> REPLICA_COMMANDS =
+            List.<String[]>of(new String[] {"PSYNC", "?", "-1"}, new String[] {"REPLCONF", "capa", "eof"});
+
+    private AclRequirements() {}
+
+    /**
+     * True if a switch succeeds without this command. Data that only this server holds isn't saved then, or ending a script takes
+     * killing its server.
+     */
+    static boolean isOptional(String... command) {
+        return List.of("BGSAVE", "SCRIPT", "FUNCTION", "FAILOVER").contains(command[0]);
+    }
+
+    /** True if the answer says that the server doesn't have the command, or has it under another name. */
+    static boolean isUnknownCommand(String response) {
+        return response.toLowerCase(Locale.ROOT).contains("unknown command");
+    }
+
+    /** The problem that a command which the server rejects for the agent stands for. */
+    static Problem rejectionProblem(String command, String argument, String response, String user) {
+        if (isUnknownCommand(response)) {
+            return Problem.warning(
+                    ProblemCode.REDIS_COMMAND_UNAVAILABLE,
+                    "The server has no command " + command + " (rename-command).",
+                    "Give its name in 'renamed-commands' of the agent's settings, or remove the rename-command line.");
+        }
+        if (!response.startsWith("NOPERM")) {
+            return Problem.warning(
+                    ProblemCode.REDIS_COMMAND_UNAVAILABLE,
+                    "The server rejects the agent's " + (command + " " + argument).strip() + ": " + response + ".",
+                    "Fix the cause that the error names.");
+        }
+        boolean topLevel = List.of("BGSAVE", "INFO", "REPLICAOF").contains(command);
+        String rule = topLevel ? command : command + "|" + argument;
+        return Problem.warning(
+                ProblemCode.MISSING_PRIVILEGES,
+                "The agent's account may not use " + rule.replace('|', ' ') + ".",
+                "Run ACL SETUSER " + user + " +" + rule.toLowerCase(Locale.ROOT) + " on this server.");
+    }
+
+    /** The command that creates the agent's account. */
+    static String createUserCommand(String user) {
+        return "ACL SETUSER " + user + " on >PASSWORD nocommands resetkeys resetchannels "
+                + String.join(" ", ACL_RULES);
+    }
+}

@@ -1,0 +1,219 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
+
+/** Replaces a server's data by its donor's. The server follows the donor until it has everything, and no source after that. */
+final class FullResync {
+    private static final long POLL_NANOS = 20_000_000;
+    private static final long PROGRESS_INTERVAL_NANOS = 500_000_000;
+    private static final long RESPONSE_TIMEOUT_NANOS = 2_000_000_000;
+
+    /** The time to wait for a copy to begin or resume. The server tries again each second. */
+    private static final long GRACE_NANOS = 6_000_000_000L;
+
+    private final RedisSettings settings;
+    private final ReconnectingRedisConnection connection;
+    private final RebuildMarker marker;
+
+    FullResync(RedisSettings settings, ReconnectingRedisConnection connection, RebuildMarker marker) {
+        this.settings = settings;
+        this.connection = connection;
+        this.marker = marker;
+    }
+
+    void run(RedisProcess server, HostPort donor, ProgressListener progress, long deadline) throws EngineException {
+        String operation = "rebuilding from " + donor;
+        ServerInfo before = readInfo(operation, server);
+        if (before.primary() || !before.readOnly()) {
+            throw new EngineException(operation + ": the server takes writes, or may at any moment (must be fenced)");
+        }
+        boolean wasComplete = marker.content() == null;
+        writeMarker(operation, donor, before.position());
+        String replicationId = before.history().id();
+        try {
+            replicationId = startResync(operation, server, donor);
+            awaitResync(operation, server, donor, replicationId, progress, deadline);
+            execute(operation, server, RedisOperations.STOP_REPLICATION);
+        } catch (EngineException e) {
+            throw abort(operation, server, wasComplete ? before : null, replicationId, e);
+        }
+        try {
+            marker.remove();
+        } catch (IOException e) {
+            throw new EngineException(
+                    operation + ": the copy is whole, but the mark that says otherwise can't be removed: " + e, e);
+        }
+    }
+
+    private void writeMarker(String operation, HostPort donor, String position) throws EngineException {
+        try {
+            marker.write(donor, position);
+        } catch (IOException e) {
+            throw new EngineException(
+                    operation
+                            + ": the mark that it began can't be written, so it doesn't begin; the data is as before: "
+                            + e,
+                    e);
+        }
+    }
+
+    /**
+     * Makes the server follow the donor with a new history, which it begins as a primary. With a history that the donor knows, it would
+     * get only the changes after its position, and keep whatever differs. No client can write at that moment.
+     *
+     * @return the new history
+     */
+    private String startResync(String operation, RedisProcess server, HostPort donor) throws EngineException {
+        Credentials account = settings.replication();
+        if (account != null) {
+            execute(operation, server, new String[] {
+                "CONFIG", "SET", "masteruser", account.user(), "masterauth", account.password()
+            });
+        }
+        LiveSettings config = LiveSettings.parse(
+                execute(operation, server, LiveSettings.COMMAND).get(0));
+        // First, and alone: where it fails, there must be no primary.
+        execute(operation, server, minReplicasCommand(LiveSettings.DRAINED, Math.max(1, config.maxLagSeconds())));
+        Object infoReply = execute(
+                        operation,
+                        server,
+                        new String[] {"REPLICAOF", "NO", "ONE"},
+                        new String[] {"INFO", "replication"},
+                        new String[] {"REPLICAOF", donor.host(), Integer.toString(donor.port())})
+                .get(1);
+        execute(operation, server, minReplicasCommand(config.minReplicas(), config.maxLagSeconds()));
+        return ServerInfo.parse(RedisConnection.text(infoReply)).history().id();
+    }
+
+    private static String[] minReplicasCommand(int replicas, int maxLagSeconds) {
+        return new String[] {
+            "CONFIG",
+            "SET",
+            "min-replicas-to-write",
+            Integer.toString(replicas),
+            "min-replicas-max-lag",
+            Integer.toString(maxLagSeconds)
+        };
+    }
+
+    /**
+     * Waits until the server has the donor's full copy.
+     *
+     * @param formerId the history to which the server's old data belongs
+     */
+    private void awaitResync(
+            String operation,
+            RedisProcess server,
+            HostPort donor,
+            String formerId,
+            ProgressListener progress,
+            long deadline)
+            throws EngineException {
+        long lastSyncNanos = System.nanoTime();
+        long lastProgressNanos = lastSyncNanos - PROGRESS_INTERVAL_NANOS;
+        boolean started = false;
+        while (true) {
+            long now = System.nanoTime();
+            ServerInfo info = readInfo(operation, server);
+            if (!donor.equals(info.source())) {
+                throw new EngineException(
+                        operation + ": it follows " + info.source() + " now: somebody else has changed it");
+            }
+            // Since Redis 8 a child of the donor sends the copy, and finishes it though the donor has died. Only with a
+            // whole copy does the server take over the donor's history.
+            boolean replaced = info.link().up() || !info.history().id().equals(formerId);
+            if (replaced && !info.syncing() && !info.loading()) {
+                progress.onProgress("the copy is whole", info.link().syncReadBytes(), -1);
+                return;
+            }
+            if (info.syncing()) {
+                started = true;
+                lastSyncNanos = now;
+            }
+            if (now - lastSyncNanos > GRACE_NANOS) {
+                throw new EngineException(operation
+                        + (started ? ": the copy broke off" : ": it can't be reached, or doesn't let this server in")
+                        + " (the server's log says why)");
+            }
+            if (now - deadline > 0) {
+                throw new EngineException(operation + ": it isn't whole after the time that it was given");
+            }
+            if (now - lastProgressNanos >= PROGRESS_INTERVAL_NANOS) {
+                lastProgressNanos = now;
+                progress.onProgress(
+                        info.loading() ? "reading the copy" : info.syncing() ? "copying" : "reaching the donor",
+                        info.link().syncReadBytes(),
+                        info.link().syncTotalBytes() > 0 ? info.link().syncTotalBytes() : -1);
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    /**
+     * Stops following, and says whether anything was lost.
+     *
+     * @param before the server's state before the rebuild; null if its data was incomplete then, too
+     * @param replicationId the history of that data, which only a full copy replaces
+     */
+    private EngineException abort(
+            String operation,
+            RedisProcess server,
+            @Nullable ServerInfo before,
+            String replicationId,
+            EngineException failure) {
+        String message = failure.getMessage() + ": its data isn't whole: ask for a rebuild again";
+        try {
+            execute(operation, server, RedisOperations.STOP_REPLICATION);
+            ServerInfo after = readInfo(operation, server);
+            boolean unchanged = before != null
+                    && after.history().id().equals(replicationId)
+                    && after.memory().keys() == before.memory().keys();
+            if (unchanged) {
+                marker.remove();
+                message = failure.getMessage() + "; the data is as before";
+            }
+        } catch (EngineException | IOException e) {
+            failure.addSuppressed(e);
+        }
+        return new EngineException(message, failure);
+    }
+
+    private List<Object> execute(String operation, RedisProcess server, String[]... commands) throws EngineException {
+        try {
+            return connection.run(server, System.nanoTime() + RESPONSE_TIMEOUT_NANOS, commands);
+        } catch (RedisException e) {
+            throw toEngineException(operation, server, e);
+        }
+    }
+
+    /** Asks for the server's state until it answers: a server that reads a large copy may not answer for a while. */
+    private ServerInfo readInfo(String operation, RedisProcess server) throws EngineException {
+        while (true) {
+            try {
+                return ServerInfo.parse(RedisConnection.text(connection
+                        .run(server, System.nanoTime() + RESPONSE_TIMEOUT_NANOS, ServerInfo.COMMAND)
+                        .get(0)));
+            } catch (RedisException e) {
+                if (e.kind() != RedisException.Kind.NO_ANSWER) {
+                    throw toEngineException(operation, server, e);
+                }
+            }
+        }
+    }
+
+    private static EngineException toEngineException(String operation, RedisProcess server, RedisException e) {
+        String exitReason = server.process().pollExit();
+        return new EngineException(
+                operation + ": "
+                        + (exitReason == null ? e.getMessage() : "the server process has ended: " + exitReason),
+                e);
+    }
+}

@@ -1,0 +1,179 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Supplier;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.PriorPosition;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Estimates the writes that a restart can have cost the server. An append-only file holds all acknowledged writes only if it was
+ * written to the end, which the restarted server can't tell. So the agent notes that while the server runs, in a file, since a power
+ * cut restarts both.
+ */
+final class PersistenceLossEstimator {
+    private static final Logger LOG = LoggerFactory.getLogger(PersistenceLossEstimator.class);
+
+    /** The most time lost with {@code everysec}: a slow flush holds the next write back for up to two seconds. */
+    private static final long EVERY_SECOND_MILLIS = 2_000;
+
+    /** A restarted server that is open for longer than this counts as accepted as it is: an agent would have closed it sooner. */
+    private static final long ACCEPTED_NANOS = 5_000_000_000L;
+
+    private static final String NO_AOF = "nothing";
+
+    /**
+     * The note about one run of the server.
+     *
+     * @param lostMillis the cost of this run's start, as {@link org.haarbiter.common.model.Eligibility#lostMillis}
+     * @param fsyncPolicy {@code appendfsync}, while the append-only file holds everything; else {@link #NO_AOF}
+     * @param caughtUp true if the server has followed a source or taken writes since its start: the loss is made good, or accepted
+     */
+    private record State(String instance, long lostMillis, String fsyncPolicy, boolean caughtUp) {}
+
+    private final Path directory;
+    private final Path file;
+    private final AofRollbackDetector rollbackDetector;
+    private volatile @Nullable State state;
+    private @Nullable State saved;
+
+    /** The run of the server that takes writes, and since when: {@link System#nanoTime}. */
+    private String writableInstance = "";
+
+    private long writableSinceNanos;
+
+    private boolean saveUrgent;
+
+    /** @param dataDirectory supplies the server's working directory; null while it is unknown */
+    PersistenceLossEstimator(Path stateDirectory, Supplier<@Nullable Path> dataDirectory) {
+        this.rollbackDetector = new AofRollbackDetector(stateDirectory, dataDirectory);
+        this.directory = stateDirectory;
+        this.file = stateDirectory.resolve("persistence");
+        this.state = read();
+        this.saved = state;
+    }
+
+    private @Nullable State read() {
+        try {
+            List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
+            return lines.size() == 4
+                    ? new State(
+                            lines.get(0),
+                            Long.parseLong(lines.get(1)),
+                            lines.get(2),
+                            Boolean.parseBoolean(lines.get(3)))
+                    : null;
+        } catch (NoSuchFileException e) {
+            return null;
+        } catch (IOException | NumberFormatException e) {
+            // Not knowing is safe: then a person may be asked.
+            LOG.warn("{} can't be read, so it isn't known what a restart costs the server: {}", file, e.toString());
+            return null;
+        }
+    }
+
+    /**
+     * Takes in a probe of the server.
+     *
+     * @param nanos the probe's time, by {@link System#nanoTime}
+     * @return {@link org.haarbiter.common.model.Eligibility#lostMillis} of this run of the server
+     */
+    synchronized long update(String instance, ServerInfo info, @Nullable LiveSettings config, long nanos) {
+        State before = state;
+        boolean sameInstance = before != null && before.instance().equals(instance);
+        if (info.loading() || config == null) {
+            return before != null && sameInstance ? before.lostMillis() : -1;
+        }
+        long lostMillis = before == null ? -1 : sameInstance ? before.lostMillis() : estimateLoss(before, info);
+        boolean wasAofComplete = before != null && !before.fsyncPolicy().equals(NO_AOF);
+        boolean unflushed = config.noFsyncOnRewrite()
+                && (info.persistence().saving() || info.persistence().aofRewriting());
+        // While the file is written anew after a copy, or since it was switched on, the one on the disk is an old one.
+        boolean aofComplete = info.persistence().aofEnabled()
+                && !info.persistence().aofFailed()
+                && !info.syncing()
+                && !unflushed
+                && (!info.persistence().aofRewriting() || wasAofComplete);
+        boolean replicating = info.source() != null && info.link().up() && !info.syncing();
+        String nowWritable = info.rejectsWrites() ? "" : instance;
+        if (!nowWritable.equals(writableInstance)) {
+            writableInstance = nowWritable;
+            writableSinceNanos = nanos;
+        }
+        boolean accepted = !info.rejectsWrites() && nanos - writableSinceNanos > ACCEPTED_NANOS;
+        boolean caughtUp = (before != null && sameInstance && before.caughtUp()) || replicating || accepted;
+        rollbackDetector.observe(instance, info, aofComplete ? config.appendFsync() : null, caughtUp, nanos);
+        if (rollbackDetector.prior(instance).rolledBack()) {
+            lostMillis = -1;
+        }
+        State current = new State(instance, lostMillis, aofComplete ? config.appendFsync() : NO_AOF, caughtUp);
+        if (!current.equals(before)) {
+            state = current;
+        }
+        saveUrgent |= wasAofComplete && !aofComplete;
+        return lostMillis;
+    }
+
+    /** The position of this server process's data before its start; see {@link AofRollbackDetector}. */
+    PriorPosition prior(String instance) {
+        return rollbackDetector.prior(instance);
+    }
+
+    /** True if the saved note has come to promise too much since the last call. It must be saved soon: a power cut may be next. */
+    synchronized boolean pollSaveUrgent() {
+        boolean wasUrgent = saveUrgent;
+        saveUrgent = false;
+        return wasUrgent;
+    }
+
+    /** The time that a restart has cost. If the server was restarted again before it had caught up, both restarts count. */
+    private static long estimateLoss(State before, ServerInfo restarted) {
+        long earlier = before.caughtUp() ? 0 : before.lostMillis();
+        long latest = estimateLoss(before.fsyncPolicy(), restarted);
+        return earlier < 0 || latest < 0 ? -1 : earlier + latest;
+    }
+
+    private static long estimateLoss(String fsyncPolicy, ServerInfo restarted) {
+        // Where nothing was there to be read, nothing was kept, whatever the settings say.
+        // What failed while the file was read isn't there either.
+        if (!restarted.persistence().aofEnabled()
+                || restarted.memory().keys() == 0
+                || restarted.link().failedCommands() > 0) {
+            return -1;
+        }
+        return switch (fsyncPolicy) {
+            case "always" -> 0;
+            case "everysec" -> EVERY_SECOND_MILLIS;
+            default -> -1;
+        };
+    }
+
+    /** Saves the note if it has changed. Call it on a thread that may wait for the disk. */
+    void save() {
+        rollbackDetector.save();
+        State current = state;
+        if (current == null || current.equals(saved)) {
+            return;
+        }
+        try {
+            Files.createDirectories(directory);
+            DurableFiles.replace(
+                    file,
+                    current.instance() + "\n" + current.lostMillis() + "\n" + current.fsyncPolicy() + "\n"
+                            + current.caughtUp() + "\n");
+            saved = current;
+        } catch (IOException e) {
+            LOG.warn(
+                    "{} can't be written, so it won't be known what a restart costs the server: {}",
+                    file,
+                    e.toString());
+        }
+    }
+}

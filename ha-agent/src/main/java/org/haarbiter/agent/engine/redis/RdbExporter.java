@@ -1,0 +1,180 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Saves all data of a former primary as a snapshot. Redis keeps no log by which the surplus could be told from the rest. A small
+ * text beside the file says what it is.
+ */
+final class RdbExporter {
+    private static final String OPERATION = "saving what only this server holds";
+    private static final long POLL_NANOS = 10_000_000;
+    private static final FileAttribute<Set<PosixFilePermission>> OWNER_DIRECTORY =
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+    private static final FileAttribute<Set<PosixFilePermission>> OWNER_FILE =
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+    private final RedisSettings settings;
+    private final ReconnectingRedisConnection connection;
+
+    RdbExporter(RedisSettings settings, ReconnectingRedisConnection connection) {
+        this.settings = settings;
+        this.connection = connection;
+    }
+
+    @Nullable
+    ErrantTransactions export(RedisProcess server, String primaryPosition, Path directory, long deadline)
+            throws EngineException {
+        ServerInfo info = readInfo(server, deadline);
+        if (info.primary() || !info.readOnly()) {
+            throw new EngineException(OPERATION + ": the server takes writes, or may at any moment (must be fenced)");
+        }
+        if (info.source() != null) {
+            throw new EngineException(OPERATION + ": the server still follows " + info.source() + " (must be sealed)");
+        }
+        PositionKind kind = PositionKind.REPLICATION_OFFSET;
+        Position errantTransactions = kind.parse(info.position()).minus(kind.parse(primaryPosition));
+        if (errantTransactions.isEmpty()) {
+            return null;
+        }
+        // The same for the same surplus: the primary may have gone on meanwhile, but never has this.
+        String name = "surplus-" + settings.address().toString().replaceAll("[^0-9A-Za-z.]", "-") + "-"
+                + info.history()
+                        .id()
+                        .substring(0, Math.min(12, info.history().id().length())) + "-"
+                + info.history().offset();
+        Path file = directory.resolve(name + ".rdb");
+        Path partFile = directory.resolve(name + ".rdb.part");
+        Path noteFile = directory.resolve(name + ".txt");
+        try {
+            if (!Files.exists(file)) {
+                Path snapshot = snapshot(server, deadline);
+                Files.createDirectories(directory, OWNER_DIRECTORY);
+                Files.deleteIfExists(partFile);
+                Files.createFile(partFile, OWNER_FILE);
+                // Redis has made it anew: a link there is somebody else's, to a file that the server may not read.
+                try (InputStream content = Files.newInputStream(snapshot, LinkOption.NOFOLLOW_LINKS)) {
+                    Files.copy(content, partFile, StandardCopyOption.REPLACE_EXISTING);
+                }
+                Files.setPosixFilePermissions(partFile, PosixFilePermissions.fromString("rw-------"));
+                DurableFiles.syncFile(partFile);
+                if (!readInfo(server, deadline).position().equals(info.position())) {
+                    throw new EngineException(OPERATION + ": its position has changed meanwhile (must be sealed)");
+                }
+                write(noteFile, describe(info, errantTransactions, primaryPosition));
+                Files.move(partFile, file, StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.syncDirectory(directory);
+            }
+            return new ErrantTransactions(
+                    file, errantTransactions.toString(), errantTransactions.transactions(), Files.size(file));
+        } catch (IOException e) {
+            throw new EngineException(OPERATION + " in " + directory + ": " + e, e);
+        } finally {
+            discard(partFile);
+        }
+    }
+
+    private String describe(ServerInfo info, Position errantTransactions, String primaryPosition) {
+        return "A snapshot of the Redis server at " + settings.address() + ", all of it: "
+                + info.memory().keys() + " keys.\n"
+                + "taken: " + Instant.now().truncatedTo(ChronoUnit.SECONDS) + "\n"
+                + "its position: " + info.position() + "\n"
+                + "the primary's position: " + primaryPosition + "\n"
+                + "what the primary doesn't have: " + errantTransactions + ", " + errantTransactions.transactions()
+                + " bytes of its replication stream\n"
+                + "To look into it: start a redis-server on a copy of the file (dbfilename), with 'save \"\"' and without"
+                + " 'replicaof'.\n";
+    }
+
+    private static void write(Path noteFile, String text) throws IOException {
+        Files.deleteIfExists(noteFile);
+        Files.createFile(noteFile, OWNER_FILE);
+        Files.writeString(noteFile, text, StandardCharsets.UTF_8);
+        DurableFiles.syncFile(noteFile);
+    }
+
+    private static void discard(Path partFile) {
+        try {
+            Files.deleteIfExists(partFile);
+        } catch (IOException e) {
+            org.slf4j.LoggerFactory.getLogger(RdbExporter.class).warn("{} stays behind: {}", partFile, e.toString());
+        }
+    }
+
+    /** Makes the server write a new snapshot file: a snapshot that was under way may have begun earlier. */
+    private Path snapshot(RedisProcess server, long deadline) throws EngineException {
+        try {
+            awaitSaved(server, deadline);
+            Map<String, String> config = LiveSettings.toMap(connection
+                    .run(server, deadline, new String[] {"CONFIG", "GET", "dir", "dbfilename"})
+                    .get(0));
+            connection.run(server, deadline, new String[] {"BGSAVE"});
+            ServerInfo after = awaitSaved(server, deadline);
+            if (after.persistence().saveFailed()) {
+                throw new EngineException(OPERATION + ": the server couldn't write its snapshot to " + config.get("dir")
+                        + ": its log says why (no room, or no right to write there)");
+            }
+            Path configured = settings.dataDirectory();
+            Path directory = configured == null ? Path.of(config.getOrDefault("dir", "")) : configured;
+            Path file = directory.resolve(config.getOrDefault("dbfilename", "dump.rdb"));
+            if (!Files.isReadable(file)) {
+                throw new EngineException(OPERATION + ": the server has written its snapshot, and the agent can't read "
+                        + file + ": run the agent as the server's user, or give data-directory as the agent sees it");
+            }
+            return file;
+        } catch (RedisException e) {
+            throw toEngineException(e);
+        }
+    }
+
+    private ServerInfo awaitSaved(RedisProcess server, long deadline) throws EngineException {
+        while (true) {
+            ServerInfo info = readInfo(server, deadline);
+            if (!info.persistence().saving()) {
+                return info;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new EngineException(OPERATION + ": the server's snapshot wasn't written in time");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    private ServerInfo readInfo(RedisProcess server, long deadline) throws EngineException {
+        try {
+            List<Object> replies = connection.run(server, deadline, ServerInfo.COMMAND);
+            return ServerInfo.parse(RedisConnection.text(replies.get(0)));
+        } catch (RedisException e) {
+            throw toEngineException(e);
+        }
+    }
+
+    private EngineException toEngineException(RedisException e) {
+        String remedy = e.hasCode("NOPERM")
+                ? "; the agent's account needs: "
+                        + AclRequirements.createUserCommand(settings.agent().user())
+                : "";
+        return new EngineException(OPERATION + ": " + e.getMessage() + remedy, e);
+    }
+}

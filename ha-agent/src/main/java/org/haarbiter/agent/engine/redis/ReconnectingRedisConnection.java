@@ -1,0 +1,149 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection that is kept open for one purpose, since a full server refuses new ones. It is opened anew when it was lost or the
+ * server was restarted. Any thread may use it, one at a time, each within its own deadline.
+ */
+final class ReconnectingRedisConnection implements AutoCloseable {
+    private static final List<String[]> INFO_SERVER = List.<String[]>of(new String[] {"INFO", "server"});
+
+    private final RedisConnections connections;
+    private final ReentrantLock lock = new ReentrantLock();
+    private @Nullable RedisConnection connection;
+    private volatile String instance = "";
+
+    /** A task that uses the connection. */
+    @FunctionalInterface
+    interface Callback<T> {
+        T call(RedisConnection connection) throws RedisException;
+    }
+
+    ReconnectingRedisConnection(RedisConnections connections) {
+        this.connections = connections;
+    }
+
+    /** Runs commands; the first error is thrown. */
+    List<Object> run(RedisProcess server, long deadlineNanos, String[]... commands) throws RedisException {
+        return withConnection(server, deadlineNanos, active -> active.run(deadlineNanos, List.of(commands)));
+    }
+
+    /** Runs commands; errors are among the answers. */
+    List<Object> exchange(RedisProcess server, long deadlineNanos, String[]... commands) throws RedisException {
+        return withConnection(server, deadlineNanos, active -> active.exchange(deadlineNanos, List.of(commands)));
+    }
+
+    /**
+     * Runs the work on the connection. Repeats the work if the connection was lost while the process lives, as by somebody's CLIENT
+     * KILL.
+     */
+    <T> T withConnection(RedisProcess server, long deadlineNanos, Callback<T> callback) throws RedisException {
+        try {
+            if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                throw RedisException.noResponse("no answer to an earlier command of the agent");
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw RedisException.noResponse("the agent is being stopped");
+        }
+        try {
+            boolean wasOpen = connection != null && instance.equals(server.instance());
+            try {
+                return attempt(server, deadlineNanos, callback);
+            } catch (RedisException e) {
+                if (!wasOpen
+                        || e.kind() != RedisException.Kind.LOST
+                        || server.process().pollExit() != null) {
+                    throw e;
+                }
+                return attempt(server, deadlineNanos, callback);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private <T> T attempt(RedisProcess server, long deadlineNanos, Callback<T> callback) throws RedisException {
+        RedisConnection active = ensureOpen(server, deadlineNanos);
+        try {
+            return callback.call(active);
+        } catch (RedisException e) {
+            if (e.kind() == RedisException.Kind.LOST) {
+                disconnect();
+            }
+            throw e;
+        }
+    }
+
+    /** Opens the connection if it was never opened for this server process. Sends nothing on an open connection. */
+    void prepare(RedisProcess server, long deadlineNanos) throws RedisException {
+        if (!instance.equals(server.instance())) {
+            withConnection(server, deadlineNanos, RedisConnection::id);
+        }
+    }
+
+    /** Opens the connection if it isn't open, and checks that it answers. Does nothing while the connection is in use. */
+    void keepAlive(RedisProcess server, long deadlineNanos) throws RedisException {
+        if (lock.tryLock()) {
+            try {
+                withConnection(
+                        server,
+                        deadlineNanos,
+                        active -> active.exchange(deadlineNanos, List.<String[]>of(new String[] {"PING"})));
+            } finally {
+                lock.unlock();
+            }
+        }
+    }
+
+    private RedisConnection ensureOpen(RedisProcess server, long deadlineNanos) throws RedisException {
+        RedisConnection current = connection;
+        if (current != null && instance.equals(server.instance())) {
+            return current;
+        }
+        disconnect();
+        RedisConnection fresh = connections.open(deadlineNanos);
+        try {
+            // A server that is busy with a script tells nobody who it is; whoever commands it has to go on all the
+            // same.
+            Object reply = fresh.exchange(deadlineNanos, INFO_SERVER).get(0);
+            if (reply instanceof byte[] info
+                    && !server.runId().isEmpty()
+                    && !ServerInfo.parse(RedisConnection.text(info))
+                            .instance()
+                            .id()
+                            .equals(server.runId())) {
+                throw RedisException.lost("another process serves the address now");
+            }
+        } catch (RedisException e) {
+            fresh.close();
+            throw e;
+        }
+        connection = fresh;
+        instance = server.instance();
+        return fresh;
+    }
+
+    private void disconnect() {
+        RedisConnection current = connection;
+        connection = null;
+        instance = "";
+        if (current != null) {
+            current.close();
+        }
+    }
+
+    @Override
+    public void close() {
+        lock.lock();
+        try {
+            disconnect();
+        } finally {
+            lock.unlock();
+        }
+    }
+}

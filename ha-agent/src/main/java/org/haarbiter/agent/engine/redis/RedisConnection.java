@@ -1,0 +1,273 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/** One connection to the server. Commands are sent together and answered in their order. One thread at a time. */
+final class RedisConnection implements AutoCloseable {
+    /** The command that aborts a switch that somebody has begun by Redis' own means. */
+    static final String[] FAILOVER_ABORT = {"FAILOVER", "ABORT"};
+
+    /** The command that lists, one on each line, the clients that aren't replicas and listen to no channel. */
+    static final String[] CLIENT_LIST = {"CLIENT", "LIST", "TYPE", "normal"};
+
+    /** How often a wait beyond its deadline checks the remaining time, which may be withdrawn. */
+    private static final long RECHECK_NANOS = 50_000_000;
+
+    private final RedisConnections connections;
+    private final ResumableSocket socket;
+    private final JedisConnection jedis;
+    private final List<Object> responses = new ArrayList<>();
+
+    /** The commands that were sent and are not answered yet, oldest first. */
+    private final ArrayDeque<String[]> outstanding = new ArrayDeque<>();
+
+    private boolean ready;
+    private long id = -1;
+
+    /** A Jedis connection that is opened only once. Jedis would reopen a lost connection by itself, without logging in. */
+    private static final class JedisConnection extends Connection {
+        JedisConnection(ResumableSocket socket) {
+            super(oneShotFactory(socket));
+        }
+
+        private static redis.clients.jedis.JedisSocketFactory oneShotFactory(ResumableSocket socket) {
+            AtomicBoolean used = new AtomicBoolean();
+            return () -> {
+                if (used.compareAndSet(false, true)) {
+                    return socket;
+                }
+                throw new JedisConnectionException("the connection has ended");
+            };
+        }
+
+        void flushOutput() {
+            flush();
+        }
+    }
+
+    RedisConnection(RedisConnections connections, ResumableSocket socket) {
+        this.connections = connections;
+        this.socket = socket;
+        this.jedis = new JedisConnection(socket);
+    }
+
+    /** {@link #login} has succeeded. */
+    boolean isReady() {
+        return ready;
+    }
+
+    /** When the server's certificate ends; null without TLS. */
+    @Nullable
+    Instant certificateExpiry() throws RedisException {
+        try {
+            return socket.certificateExpiry();
+        } catch (IOException e) {
+            throw RedisException.lost(e.toString());
+        }
+    }
+
+    /** The connection's number on the server. */
+    long id() {
+        return id;
+    }
+
+    boolean hasOutstanding() {
+        return !outstanding.isEmpty();
+    }
+
+    /**
+     * Logs in, or resumes a login that was given up earlier.
+     *
+     * @throws RedisException REFUSED if the server rejects the account: the connection would go on as the default user, so it is of no use
+     */
+    void login(long deadlineNanos) throws RedisException {
+        if (!hasOutstanding()) {
+            send(List.of(
+                    new String[] {"AUTH", connections.user(), connections.password()}, new String[] {"CLIENT", "ID"}));
+        }
+        List<Object> replies;
+        try {
+            replies = await(deadlineNanos);
+        } catch (RedisException e) {
+            // A server at maxclients sends one error and closes the connection. That error is the cause.
+            if (e.kind() == RedisException.Kind.LOST && !responses.isEmpty()) {
+                check(responses.get(0));
+            }
+            throw e;
+        }
+        check(replies.get(0));
+        // A server that is busy with a script doesn't say it.
+        if (replies.get(1) instanceof Long number) {
+            id = number;
+            connections.onOpened(id);
+        }
+        ready = true;
+    }
+
+    /** Sends commands behind what is outstanding. */
+    void send(List<String[]> commands) throws RedisException {
+        try {
+            for (String[] command : commands) {
+                byte[][] arguments = new byte[command.length - 1][];
+                for (int i = 1; i < command.length; i++) {
+                    arguments[i - 1] = command[i].getBytes(StandardCharsets.UTF_8);
+                }
+                byte[] name = connections.commandName(command[0]).getBytes(StandardCharsets.UTF_8);
+                jedis.sendCommand(() -> name, arguments);
+            }
+            jedis.flushOutput();
+        } catch (JedisDataException e) {
+            // What a server that turns a connection away says before it closes it.
+            throw RedisException.rejected(e);
+        } catch (JedisConnectionException e) {
+            throw connectionLost(e);
+        }
+
+        outstanding.addAll(commands);
+    }
+
+    /**
+     * Waits for all that is outstanding; may be given up and tried again.
+     *
+     * @return the answers in order; an error among them is a {@link JedisDataException}
+     */
+    List<Object> await(long deadlineNanos) throws RedisException {
+        return await(deadlineNanos, GracePeriod.NONE);
+    }
+
+    private List<Object> await(long deadlineNanos, GracePeriod gracePeriod) throws RedisException {
+        while (hasOutstanding()) {
+            long extraNanos = Math.min(RECHECK_NANOS, gracePeriod.remainingNanos());
+            socket.setDeadline(
+                    extraNanos > 0 ? Math.max(deadlineNanos, System.nanoTime() + extraNanos) : deadlineNanos);
+            try {
+                if (!socket.awaitInput()) {
+                    if (gracePeriod.remainingNanos() > 0) {
+                        continue;
+                    }
+                    throw RedisException.noResponse("no answer in time");
+                }
+                responses.add(readReply());
+            } catch (JedisConnectionException e) {
+                throw connectionLost(e);
+            } catch (IOException e) {
+                throw RedisException.lost(String.valueOf(e.getMessage()));
+            } catch (IllegalArgumentException | IndexOutOfBoundsException | ClassCastException e) {
+                // Jedis believes that a Redis server is there.
+                throw RedisException.lost("the server's answer can't be read: " + e);
+            }
+            String[] command = outstanding.removeFirst();
+            if (!(responses.get(responses.size() - 1) instanceof JedisDataException)) {
+                connections.changeLog().executed(command);
+            }
+        }
+        List<Object> replies = new ArrayList<>(responses);
+        responses.clear();
+        return replies;
+    }
+
+    private Object readReply() {
+        try {
+            Object reply = jedis.getOne();
+            return reply == null ? "" : reply;
+        } catch (JedisDataException e) {
+            return e;
+        }
+    }
+
+    /**
+     * Waits for outstanding answers, then sends commands and waits for their answers, errors among them. Aborts somebody's
+     * {@code FAILOVER} that keeps the server from obeying: it goes on for ever if its target can't be reached.
+     */
+    List<Object> exchange(long deadlineNanos, List<String[]> commands) throws RedisException {
+        return exchange(deadlineNanos, GracePeriod.NONE, commands);
+    }
+
+    /**
+     * The same, but waits beyond the deadline while patience is left. A caller that retried instead would discard each late response, and
+     * never see a slow server comply.
+     */
+    List<Object> exchange(long deadlineNanos, GracePeriod gracePeriod, List<String[]> commands) throws RedisException {
+        if (hasOutstanding()) {
+            await(deadlineNanos, gracePeriod);
+        }
+        send(commands);
+        List<Object> replies = await(deadlineNanos, gracePeriod);
+        if (replies.stream()
+                .noneMatch(reply ->
+                        reply instanceof JedisDataException && text(reply).contains("while failing over"))) {
+            return replies;
+        }
+        send(List.<String[]>of(FAILOVER_ABORT));
+        Object abortReply = await(deadlineNanos, gracePeriod).get(0);
+        if (abortReply instanceof JedisDataException) {
+            return replies;
+        }
+        send(commands);
+        return await(deadlineNanos, gracePeriod);
+    }
+
+    /** Sends commands and returns their answers, errors among them. Unlike {@link #exchange}, it never aborts a {@code FAILOVER}. */
+    List<Object> query(long deadlineNanos, List<String[]> commands) throws RedisException {
+        if (hasOutstanding()) {
+            await(deadlineNanos);
+        }
+        send(commands);
+        return await(deadlineNanos);
+    }
+
+    /** As {@link #exchange}; the first error is thrown. */
+    List<Object> run(long deadlineNanos, List<String[]> commands) throws RedisException {
+        List<Object> replies = exchange(deadlineNanos, commands);
+        for (Object reply : replies) {
+            check(reply);
+        }
+        return replies;
+    }
+
+    static void check(@Nullable Object response) throws RedisException {
+        if (response instanceof JedisDataException error) {
+            throw RedisException.rejected(error);
+        }
+    }
+
+    /** The text of an answer, or the message of an error. */
+    static String text(Object response) {
+        if (response instanceof byte[] bytes) {
+            return new String(bytes, StandardCharsets.UTF_8);
+        }
+        return response instanceof JedisDataException error ? String.valueOf(error.getMessage()) : response.toString();
+    }
+
+    private static RedisException connectionLost(JedisConnectionException e) {
+        Throwable cause = e.getCause();
+        return RedisException.lost(String.valueOf(cause == null ? e.getMessage() : cause.getMessage()));
+    }
+
+    @Override
+    public void close() {
+        connections.onClosed(id);
+        jedis.setBroken();
+        try {
+            jedis.forceDisconnect();
+        } catch (IOException e) {
+            connections.onCloseFailed(e);
+        }
+        try {
+            socket.close();
+        } catch (IOException e) {
+            connections.onCloseFailed(e);
+        }
+    }
+}

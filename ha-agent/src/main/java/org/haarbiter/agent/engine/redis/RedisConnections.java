@@ -1,0 +1,129 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.net.ssl.SSLContext;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens the agent's connections, and knows which of the server's clients they are. Threads: any. */
+final class RedisConnections {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisConnections.class);
+
+    private final RedisSettings settings;
+    private final @Nullable TlsContext tls;
+    private final RedisChangeLog changeLog = new RedisChangeLog();
+    private final Set<Long> ownIds = ConcurrentHashMap.newKeySet();
+
+    /**
+     * Loads the TLS files, if the settings name any.
+     *
+     * @throws org.haarbiter.common.settings.SettingsException if the TLS files can't be used
+     */
+    RedisConnections(RedisSettings settings) {
+        this.settings = settings;
+        TlsSettings tlsSettings = settings.tls();
+        this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
+    }
+
+    /** Connects, and doesn't log in yet. */
+    RedisConnection connect(long deadlineNanos) throws IOException {
+        TlsSettings tlsSettings = settings.tls();
+        SSLContext context = null;
+        if (tls != null) {
+            tls.reload();
+            context = tls.clientContext();
+        }
+        return new RedisConnection(
+                this,
+                ResumableSocket.connect(
+                        settings.address(),
+                        context,
+                        tlsSettings != null && tlsSettings.verifyHost(),
+                        null,
+                        deadlineNanos));
+    }
+
+    /**
+     * Connects to another server, without logging in.
+     *
+     * @param useTls true for TLS, which the settings must provide
+     */
+    RedisConnection connectTo(HostPort server, boolean useTls, long deadlineNanos) throws IOException {
+        TlsSettings tlsSettings = settings.tls();
+        SSLContext context = null;
+        if (useTls && tls != null) {
+            tls.reload();
+            context = tls.clientContext();
+        }
+        return new RedisConnection(
+                this,
+                ResumableSocket.connect(
+                        server,
+                        context,
+                        tlsSettings != null && tlsSettings.verifyHost(),
+                        new ReplySizeLimit(),
+                        deadlineNanos));
+    }
+
+    RedisChangeLog changeLog() {
+        return changeLog;
+    }
+
+    boolean hasTls() {
+        return tls != null;
+    }
+
+    /** Connects and logs in. */
+    RedisConnection open(long deadlineNanos) throws RedisException {
+        RedisConnection connection;
+        try {
+            connection = connect(deadlineNanos);
+        } catch (IOException e) {
+            throw RedisException.lost("can't connect to " + settings.address() + ": " + e.getMessage());
+        }
+        try {
+            connection.login(deadlineNanos);
+            return connection;
+        } catch (RedisException e) {
+            connection.close();
+            throw e;
+        }
+    }
+
+    /** The server's name for a command. */
+    String commandName(String command) {
+        return settings.renamedCommands().getOrDefault(command, command);
+    }
+
+    String user() {
+        return settings.agent().user();
+    }
+
+    String password() {
+        return settings.agent().password();
+    }
+
+    void onOpened(long id) {
+        ownIds.add(id);
+    }
+
+    void onClosed(long id) {
+        ownIds.remove(id);
+    }
+
+    /** The agent's own connections among the server's clients. */
+    List<Long> ownIds() {
+        return List.copyOf(ownIds);
+    }
+
+    void onCloseFailed(IOException e) {
+        LOG.debug("closing a connection to {}: {}", settings.address(), e.toString());
+    }
+}

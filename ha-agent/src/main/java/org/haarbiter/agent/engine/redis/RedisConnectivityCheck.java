@@ -1,0 +1,122 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.haarbiter.agent.engine.ConnectFailure;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Tries another server of the group as a replica here would: whether it is there, and takes the account that replicas log in with. */
+final class RedisConnectivityCheck {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisConnectivityCheck.class);
+
+    /** The errors that pass by themselves: the other server is starting, is busy with a script, or has no source itself. */
+    private static final Set<String> TRANSIENT_ERRORS = Set.of("LOADING", "BUSY", "MASTERDOWN", "NOPERM");
+
+    private static final String PROTECTED_MODE_MESSAGE =
+            "it is in protected mode: CONFIG SET protected-mode no, or give its default user a password";
+
+    private final RedisSettings settings;
+    private final RedisConnections connections;
+    private final HostPort server;
+    private final long deadline;
+
+    RedisConnectivityCheck(RedisSettings settings, RedisConnections connections, HostPort server, long deadlineNanos) {
+        this.settings = settings;
+        this.connections = connections;
+        this.server = server;
+        this.deadline = deadlineNanos;
+    }
+
+    /** The login of replicas here; an empty user means the default account. */
+    private record Account(String user, String password, boolean tls) {
+        String name() {
+            return user.isEmpty() ? "default" : user;
+        }
+    }
+
+    /**
+     * The reason why a replica couldn't follow that server; null if it could, as far as can be told from here.
+     *
+     * @param ownRunId the run id of the server process beside this agent
+     */
+    @Nullable
+    ConnectivityFailure run(String ownRunId) {
+        Account account;
+        try (RedisConnection local = connections.open(deadline)) {
+            Map<String, String> config = LiveSettings.toMap(local.run(deadline, List.<String[]>of(new String[] {
+                        "CONFIG", "GET", "masteruser", "masterauth", "tls-replication"
+                    }))
+                    .get(0));
+            account = new Account(
+                    settings.masterUser(config),
+                    settings.masterPassword(config),
+                    config.getOrDefault("tls-replication", "no").equals("yes"));
+        } catch (RedisException e) {
+            LOG.debug("looking how replicas log in", e);
+            return null;
+        }
+        if (account.tls() && !connections.hasTls()) {
+            return null;
+        }
+        try (RedisConnection connection = connections.connectTo(server, account.tls(), deadline)) {
+            return logIn(connection, account, ownRunId);
+        } catch (IOException e) {
+            return ConnectivityFailure.unreachable(ConnectFailure.message(server, e, "bind and port"));
+        } catch (RedisException e) {
+            return switch (e.kind()) {
+                case NO_ANSWER -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
+                case LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
+                case REFUSED -> e.tooManyClients() || TRANSIENT_ERRORS.contains(e.code()) ? null : toFailure(e);
+            };
+        }
+    }
+
+    private @Nullable ConnectivityFailure logIn(RedisConnection connection, Account account, String ownRunId)
+            throws RedisException {
+        List<String[]> commands = new ArrayList<>();
+        if (!account.password().isEmpty()) {
+            commands.add(
+                    account.user().isEmpty()
+                            ? new String[] {"AUTH", account.password()}
+                            : new String[] {"AUTH", account.user(), account.password()});
+        }
+        commands.add(new String[] {"PING"});
+        // Harmless without the PSYNC that comes behind it, which would begin a copy and so can't be tried from here.
+        commands.add(new String[] {"REPLCONF", "capa", "eof"});
+        commands.add(new String[] {"INFO", "server"});
+        List<Object> replies = connection.exchange(deadline, commands);
+        if (commands.size() == 4 && replies.get(0) instanceof Exception) {
+            return ConnectivityFailure.rejected(account.name() + " can't log in there ("
+                    + RedisConnection.text(replies.get(0)).split(" ", 2)[0]
+                    + "): ACL SETUSER there, or masterauth here");
+        }
+        String ping = RedisConnection.text(replies.get(replies.size() - 3));
+        if (ping.startsWith("NOAUTH")) {
+            return ConnectivityFailure.rejected("it lets nobody in without a password, and masterauth isn't set here");
+        }
+        if (ping.startsWith("DENIED")) {
+            return ConnectivityFailure.rejected(PROTECTED_MODE_MESSAGE);
+        }
+        if (RedisConnection.text(replies.get(replies.size() - 2)).startsWith("NOPERM")) {
+            return ConnectivityFailure.rejected(
+                    account.name() + " may not replicate there: ACL SETUSER " + account.name() + " +psync +replconf");
+        }
+        return !ownRunId.isEmpty()
+                        && RedisConnection.text(replies.get(replies.size() - 1)).contains("run_id:" + ownRunId)
+                ? ConnectivityFailure.unreachable(
+                        server + " leads to the replica itself: 'address' must be one that others reach")
+                : null;
+    }
+
+    private ConnectivityFailure toFailure(RedisException e) {
+        return ConnectivityFailure.rejected(
+                e.hasCode("DENIED") ? PROTECTED_MODE_MESSAGE : server + " refuses replicas: " + e.getMessage());
+    }
+}

@@ -1,0 +1,373 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.File;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.disk.DiskCanary;
+import org.haarbiter.agent.process.ConnectionReset;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps ready what an emergency needs: open connections, settings that keep the arbiter's promises, a responsive disk, and a way to
+ * reset connections. Has a thread of its own.
+ */
+final class RedisHousekeeper implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisHousekeeper.class);
+
+    private static final long INTERVAL_NANOS = 5_000_000_000L;
+    private static final long SAVE_INTERVAL_NANOS = 1_000_000_000L;
+    private static final long PING_TIMEOUT_NANOS = 50_000_000;
+    private static final long CHECK_INTERVAL_NANOS = 60_000_000_000L;
+    private static final long CHECK_TIMEOUT_NANOS = 2_000_000_000L;
+
+    /** A busy host makes a single run of the checks time out, which is not worth a problem. */
+    private static final int INCOMPLETE_CHECKS_THRESHOLD = 2;
+
+    /** Lists of clients take a thousandth of the server's time at most. */
+    private static final long LIST_BACKOFF_FACTOR = 1_000;
+
+    private static final String[] RESYNC_SETTINGS = {"CONFIG", "GET", "dir", "repl-diskless-load"};
+
+    private final RedisSettings settings;
+    private final RedisConnections connections;
+    private final Supplier<@Nullable RedisProcess> currentProcess;
+    private final List<ReconnectingRedisConnection> keptAlive;
+    private final ConnectionReset connectionReset;
+    private final PersistenceLossEstimator lossEstimator;
+    private final AtomicBoolean woken = new AtomicBoolean();
+    private final @Nullable DiskCanary canary;
+    private final AccountDigests accountDigests = new AccountDigests();
+    private final ResyncSpaceCheck resyncSpace = new ResyncSpaceCheck();
+    private final Thread thread;
+    private volatile @Nullable Problem resyncDiskFull;
+    private volatile RedisConfigChecks.Result lastResult = RedisConfigChecks.Result.EMPTY;
+    private volatile @Nullable Path reportedDirectory;
+    private volatile boolean canaryStarted;
+    private volatile boolean responding;
+    private volatile boolean adopted;
+
+    /** The checks that have repeatedly failed; null if all ran. */
+    private volatile @Nullable Problem checksFailed;
+
+    /** The consecutive runs of the checks that were incomplete. */
+    private int incompleteChecks;
+
+    /** The server process to which all connections have been opened once. */
+    private String connectedInstance = "";
+
+    /** The time since which the server has waited for a {@code FAILOVER} to end; 0 if it doesn't wait. */
+    private volatile long failoverSinceNanos;
+
+    /** True if the last probe found clients of a primary waiting for something. */
+    private volatile boolean clientsBlocked;
+
+    /** For how many seconds writes have waited for the end of a pause that somebody has given; 0 where none does. */
+    private volatile long pausedSeconds;
+
+    /** The earliest time for the next list of clients: a list of thousands takes the server milliseconds. */
+    private long nextListNanos = System.nanoTime();
+
+    private volatile boolean closed;
+
+    /**
+     * Creates the upkeep, which does nothing before {@link #start}.
+     *
+     * @param keptAlive the connections to keep open: that for fencing, then that for other commands
+     */
+    RedisHousekeeper(
+            RedisSettings settings,
+            RedisConnections connections,
+            Supplier<@Nullable RedisProcess> currentProcess,
+            List<ReconnectingRedisConnection> keptAlive,
+            ConnectionReset connectionReset,
+            PersistenceLossEstimator lossEstimator) {
+        this.settings = settings;
+        this.connections = connections;
+        this.currentProcess = currentProcess;
+        this.keptAlive = keptAlive;
+        this.connectionReset = connectionReset;
+        this.lossEstimator = lossEstimator;
+        Path directory = settings.dataDirectory();
+        this.canary = directory == null
+                ? null
+                : new DiskCanary(directory, settings.timeouts().diskTimeoutMillis(), this::isAdopted);
+        this.thread = new Thread(this::run, "keep-connections");
+        thread.setDaemon(true);
+    }
+
+    void start() {
+        thread.start();
+    }
+
+    /** Allows the changes that this class makes: aborting a {@code FAILOVER}, and writing the disk canary. */
+    void markAdopted() {
+        adopted = true;
+    }
+
+    boolean isAdopted() {
+        return adopted;
+    }
+
+    /** The server's {@code dir} setting; null before the first checks of its process. */
+    @Nullable
+    Path reportedDirectory() {
+        return reportedDirectory;
+    }
+
+    /** Drops the findings about the previous server process. */
+    void reset() {
+        lastResult = RedisConfigChecks.Result.EMPTY;
+        checksFailed = null;
+        reportedDirectory = null;
+        pausedSeconds = 0;
+    }
+
+    /** Notes whether the server answered the newest probe. */
+    void setResponding(boolean responded) {
+        boolean before = responding;
+        responding = responded;
+        if ((responded && !before) || lossEstimator.pollSaveUrgent()) {
+            woken.set(true);
+            LockSupport.unpark(thread);
+        }
+    }
+
+    /** Notes whether the newest probe found a {@code FAILOVER} that somebody has given. */
+    void setFailingOver(boolean failingOver) {
+        if (!failingOver) {
+            failoverSinceNanos = 0;
+        } else if (failoverSinceNanos == 0) {
+            failoverSinceNanos = Math.max(1, System.nanoTime());
+        }
+    }
+
+    /**
+     * Aborts a FAILOVER that doesn't end. Without a limit of its own it goes on for ever if its target can't be reached, and all writes
+     * wait.
+     */
+    private void abortStuckFailover(RedisProcess server) throws RedisException {
+        long since = failoverSinceNanos;
+        if (adopted && since != 0 && System.nanoTime() - since > INTERVAL_NANOS) {
+            LOG.warn("ending a FAILOVER that somebody has given and that doesn't come to an end");
+            Object reply = keptAlive
+                    .get(0)
+                    .exchange(server, System.nanoTime() + CHECK_TIMEOUT_NANOS, RedisConnection.FAILOVER_ABORT)
+                    .get(0);
+            LOG.info("FAILOVER ABORT: {}", RedisConnection.text(reply));
+        }
+    }
+
+    /** Notes whether the newest probe found clients waiting, while the server is a primary and no switch is being prepared. */
+    void setClientsBlocked(boolean blocked) {
+        clientsBlocked = blocked;
+    }
+
+    private void checkPausedWrites(RedisProcess server) throws RedisException {
+        long start = System.nanoTime();
+        if (!clientsBlocked) {
+            pausedSeconds = 0;
+        } else if (start - nextListNanos >= 0) {
+            Object clients = keptAlive
+                    .get(0)
+                    .exchange(server, start + CHECK_TIMEOUT_NANOS, RedisConnection.CLIENT_LIST)
+                    .get(0);
+            pausedSeconds = PausedWrites.maxWaitSeconds(RedisConnection.text(clients));
+            long end = System.nanoTime();
+            nextListNanos = end + LIST_BACKOFF_FACTOR * (end - start);
+        }
+    }
+
+    /** Takes in a probe, to follow the attempts at a full resync. */
+    void trackResync(ServerInfo info) {
+        resyncSpace.update(info);
+    }
+
+    /** The problem of a replica whose disk is too full for the full resync that it needs; otherwise null. */
+    @Nullable
+    Problem resyncDiskFull() {
+        return resyncSpace.isPending() ? resyncDiskFull : null;
+    }
+
+    /** Runs here and not in the probe, because a query for free space can hang with the disk. */
+    private void checkResyncSpace(RedisProcess server) throws RedisException {
+        if (!resyncSpace.isPending()) {
+            resyncDiskFull = null;
+            return;
+        }
+        List<Object> replies = keptAlive
+                .get(1)
+                .run(server, System.nanoTime() + CHECK_TIMEOUT_NANOS, RESYNC_SETTINGS, ServerInfo.COMMAND);
+        Map<String, String> config = LiveSettings.toMap(replies.get(0));
+        String name = config.getOrDefault("dir", "");
+        // The server may have other mounts than the agent. Only the same user may see them.
+        File serverPath = new File("/proc/" + server.process().pid() + "/root" + name);
+        File directory = serverPath.isDirectory() ? serverPath : new File(name);
+        resyncDiskFull = directory.isDirectory()
+                ? resyncSpace.problem(
+                        ServerInfo.parse(RedisConnection.text(replies.get(1))), config, directory.getUsableSpace())
+                : null;
+    }
+
+    /** The server's problems. */
+    List<Problem> problems() {
+        List<Problem> all = new ArrayList<>(lastResult.problems());
+        Problem checkProblem = checksFailed;
+        if (checkProblem != null) {
+            all.add(checkProblem);
+        }
+        if (pausedSeconds > 0) {
+            all.add(Problem.critical(
+                    ProblemCode.REDIS_WRITES_PAUSED,
+                    "Writes have been blocked for " + pausedSeconds + " s by a CLIENT PAUSE.",
+                    "Run CLIENT UNPAUSE on this server."));
+        }
+        DiskCanary activeCanary = canary;
+        if (activeCanary != null && canaryStarted) {
+            Stream.of(activeCanary.unavailable(), activeCanary.rootProblem())
+                    .filter(Objects::nonNull)
+                    .forEach(all::add);
+        }
+        Problem unavailable = connectionReset.unavailable();
+        if (unavailable != null) {
+            all.add(unavailable);
+        }
+        return all;
+    }
+
+    /** The faults that would keep the server from being a primary. */
+    List<Problem> blockers() {
+        return lastResult.blockers();
+    }
+
+    /** True if any other member that could take over is better. */
+    boolean promoteLast() {
+        return lastResult.promoteLast();
+    }
+
+    /** The setup that should be the same as the primary's. */
+    ConfigSnapshot configSnapshot() {
+        return lastResult.readConfigSnapshot();
+    }
+
+    /** The disk's current fault; null if there is none. Only a server that writes each change to its disk depends on the disk. */
+    synchronized DiskCanary.@Nullable DiskFailure diskFailure(ServerInfo info) {
+        DiskCanary activeCanary = canary;
+        if (activeCanary == null || !info.persistence().aofEnabled()) {
+            return null;
+        }
+        if (!canaryStarted) {
+            canaryStarted = true;
+            activeCanary.start();
+        }
+        DiskCanary.DiskFailure failure = activeCanary.failure();
+        // A replica goes on in memory, and the source's writes don't wait for its disk.
+        return failure != null && !info.primary() && failure.state() == ServerState.REFUSING ? null : failure;
+    }
+
+    private void run() {
+        String warmedInstance = "";
+        long nextCheckNanos = System.nanoTime();
+        while (!closed) {
+            lossEstimator.save();
+            RedisProcess server = currentProcess.get();
+            if (server != null && responding && server.process().exitReason() == null) {
+                boolean newProcess = !warmedInstance.equals(server.instance());
+                attempt("keeping connections open", () -> keepConnectionsAlive(server));
+                if (newProcess) {
+                    warmUp();
+                    warmedInstance = server.instance();
+                    incompleteChecks = 0;
+                }
+                attempt("aborting a FAILOVER", () -> abortStuckFailover(server));
+                attempt("checking for paused writes", () -> checkPausedWrites(server));
+                if (newProcess || incompleteChecks > 0 || System.nanoTime() - nextCheckNanos >= 0) {
+                    check(server);
+                    nextCheckNanos = System.nanoTime() + CHECK_INTERVAL_NANOS;
+                }
+                attempt("checking the space for a full resync", () -> checkResyncSpace(server));
+            }
+            awaitNextRound();
+        }
+    }
+
+    /** Waits for {@link #INTERVAL_NANOS} or a wake-up, and saves the server's progress meanwhile. */
+    private void awaitNextRound() {
+        long endNanos = System.nanoTime() + INTERVAL_NANOS;
+        while (!closed && !woken.getAndSet(false) && endNanos - System.nanoTime() > 0) {
+            LockSupport.parkNanos(this, Math.min(SAVE_INTERVAL_NANOS, endNanos - System.nanoTime()));
+            lossEstimator.save();
+        }
+    }
+
+    private void keepConnectionsAlive(RedisProcess server) throws RedisException {
+        long timeoutNanos = connectedInstance.equals(server.instance()) ? PING_TIMEOUT_NANOS : 20 * PING_TIMEOUT_NANOS;
+        for (ReconnectingRedisConnection connection : keptAlive) {
+            connection.keepAlive(server, System.nanoTime() + timeoutNanos);
+        }
+        connectedInstance = server.instance();
+    }
+
+    /** Runs a task of which the next round makes another attempt. The probe reports a server that does not answer. */
+    private static void attempt(String name, RedisConfigChecks.Task task) {
+        try {
+            task.run();
+        } catch (RedisException e) {
+            LOG.debug("{}: {}", name, e.getMessage());
+        } catch (RuntimeException e) {
+            LOG.error("{} failed", name, e);
+        }
+    }
+
+    private void check(RedisProcess server) {
+        RedisConfigChecks checks = new RedisConfigChecks(
+                settings, connections, accountDigests, server.process().pid());
+        RedisConfigChecks.Result result = checks.run(CHECK_TIMEOUT_NANOS);
+        if (!server.equals(currentProcess.get())) {
+            return;
+        }
+        if (!checks.directory().isEmpty()) {
+            reportedDirectory = Path.of(checks.directory());
+        }
+        incompleteChecks = result.failures().isEmpty() ? 0 : incompleteChecks + 1;
+        lastResult = result.failures().isEmpty() ? result : result.mergeWith(lastResult);
+        checksFailed = incompleteChecks < INCOMPLETE_CHECKS_THRESHOLD
+                ? null
+                : Problem.warning(
+                        ProblemCode.REDIS_CHECK_FAILED,
+                        Problem.withPeriod("The agent cannot check " + String.join("; ", result.failures())),
+                        "Fix the cause that the error names. The agent retries every 5 s.");
+    }
+
+    /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
+    private void warmUp() {
+        connectionReset.count();
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        woken.set(true);
+        LockSupport.unpark(thread);
+        if (canary != null) {
+            canary.close();
+        }
+        try {
+            thread.join(2_000);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,592 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.WritabilityTracker;
+import org.haarbiter.agent.process.ConnectionReset;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The commands that change the server's role. */
+final class RedisOperations {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisOperations.class);
+
+    static final String[] STOP_REPLICATION = {"REPLICAOF", "127.0.0.1", "1"};
+    private static final String[] UNPAUSE = {"CLIENT", "UNPAUSE"};
+
+    private static final long FENCE_LOGIN_NANOS = 100_000_000;
+    private static final long FENCE_TIMEOUT_NANOS = 50_000_000;
+    /** The time limit for cutting clients. Cutting 9,000 clients took 190 ms of the server's own time; nobody can write meanwhile. */
+    private static final long DISCONNECT_TIMEOUT_NANOS = 1_000_000_000;
+    /** The time limit for an answer from a server that takes no writes. It may be busy for the agent or for others, and harms nobody. */
+    private static final long READ_ONLY_TIMEOUT_NANOS = 1_000_000_000;
+
+    private static final long UNDO_TIMEOUT_NANOS = 1_500_000_000;
+    private static final long POLL_NANOS = 500_000;
+    /** The pause before a refused fence is tried again. */
+    private static final long FENCE_RETRY_NANOS = 5_000_000;
+    /** The wait before a replica asks its source again. A handshake took 3 to 60 ms on a machine whose processors were all busy. */
+    private static final long RECONNECT_DELAY_NANOS = 75_000_000;
+    /** The most times that a source is asked again: at 75, 225 and 525 ms. Redis itself asks after a second. */
+    private static final int MAX_RECONNECTS = 3;
+
+    /**
+     * The length of a drain's pause: longer than a planned switch takes. Writes are refused by min-replicas-to-write, which Redis checks
+     * before a pause. But only a pause stops expiry, eviction and publishing, which would make the server's history longer.
+     */
+    private static final String PAUSE_MILLIS = "60000";
+
+    private final RedisSettings settings;
+    private final RedisConnections connections;
+    private final RedisProbe probe;
+    private final ServerMonitor<RedisProcess> monitor;
+    private final WritabilityTracker writability;
+    private final ExitHandler exitHandler;
+    private final ConnectionReset connectionReset;
+    private final ReconnectingRedisConnection commandConnection;
+    private final ReconnectingRedisConnection fenceConnection;
+
+    /** How often the present source was asked again. Used by the thread that follows. */
+    private int reconnects = MAX_RECONNECTS;
+
+    private long nextReconnectNanos;
+
+    RedisOperations(
+            RedisSettings settings,
+            RedisConnections connections,
+            RedisProbe probe,
+            ExitHandler exitHandler,
+            ConnectionReset connectionReset,
+            ReconnectingRedisConnection commandConnection,
+            ReconnectingRedisConnection fenceConnection) {
+        this.settings = settings;
+        this.connections = connections;
+        this.probe = probe;
+        this.monitor = probe.monitor();
+        this.writability = monitor.writability();
+        this.exitHandler = exitHandler;
+        this.connectionReset = connectionReset;
+        this.commandConnection = commandConnection;
+        this.fenceConnection = fenceConnection;
+    }
+
+    /** The server's state as a command found it. */
+    private record Snapshot(RedisProcess server, ServerInfo info, LiveSettings config, List<Object> responses) {}
+
+    private Snapshot readSnapshot(String operation, long deadline) throws EngineException {
+        RedisProcess server = monitor.requireAlive();
+        try {
+            List<Object> responses = commandConnection.withConnection(
+                    server, deadline, conn -> conn.run(deadline, RedisProbe.PROBE_COMMANDS));
+            return new Snapshot(
+                    server,
+                    ServerInfo.parse(RedisConnection.text(responses.get(0))),
+                    LiveSettings.parse(responses.get(1)),
+                    responses);
+        } catch (RedisException e) {
+            throw toEngineException(operation, e);
+        }
+    }
+
+    private EngineException toEngineException(String operation, RedisException e) {
+        if (e.kind() == RedisException.Kind.LOST) {
+            exitHandler.recheck();
+        }
+        String remedy = e.hasCode("NOPERM")
+                ? "; the agent's account needs: "
+                        + AclRequirements.createUserCommand(settings.agent().user())
+                : "";
+        return new EngineException(operation + ": " + e.getMessage() + remedy, e);
+    }
+
+    // Fencing.
+
+    void kill() throws EngineException {
+        exitHandler.kill(monitor.requireKnown("killing").process(), "a drill");
+    }
+
+    void fence(GracePeriod gracePeriod) throws EngineException {
+        RedisProcess target = monitor.requireKnown("fencing");
+        if (target.process().pollExit() != null) {
+            return;
+        }
+        Object unused = withRaisedPriority(target, () -> {
+            fenceOrKill(target, gracePeriod);
+            return null;
+        });
+    }
+
+    private interface Action {
+        @Nullable
+        Observation run() throws EngineException;
+    }
+
+    /**
+     * Gives the order while the server is scheduled ahead of the agents, which normally go before the servers of their host. A server
+     * mustn't wait behind them while it may be killed for being late, or while clients wait.
+     */
+    private @Nullable Observation withRaisedPriority(RedisProcess server, Action action) throws EngineException {
+        Runnable restorePriority = server.process().boostPriority();
+        try {
+            return action.run();
+        } finally {
+            restorePriority.run();
+            connections
+                    .changeLog()
+                    .add("raised its CPU priority for the duration of the step, if CAP_SYS_NICE allows it");
+        }
+    }
+
+    private void fenceOrKill(RedisProcess target, GracePeriod gracePeriod) throws EngineException {
+        String reason;
+        int generation = writability.generation();
+        GracePeriod whileAlive = () -> target.process().pollExit() == null ? gracePeriod.remainingNanos() : 0;
+        do {
+            try {
+                // Mostly it is open. Where this process has only just started, its own login mustn't pass for a server
+                // that doesn't obey.
+                fenceConnection.prepare(target, System.nanoTime() + FENCE_LOGIN_NANOS);
+                boolean wasPrimary = stopWritesWithRetry(target, whileAlive);
+                writability.markFenced(generation);
+                if (wasPrimary) {
+                    disconnectAllClients(fenceConnection, target);
+                }
+                return;
+            } catch (RedisException e) {
+                if (target.process().pollExit() != null) {
+                    exitHandler.recheck();
+                    return;
+                }
+                reason = String.valueOf(e.getMessage());
+                if (e.kind() != RedisException.Kind.NO_ANSWER) {
+                    LockSupport.parkNanos(FENCE_RETRY_NANOS);
+                }
+            }
+        } while (gracePeriod.remainingNanos() > 0);
+        writability.throwIfFenced(reason);
+        exitHandler.kill(target.process(), reason);
+    }
+
+    /**
+     * Stops writes, and allows more time to a server that takes none anyway. Its answer may wait behind the clients that the agent
+     * itself is cutting.
+     */
+    private boolean stopWritesWithRetry(RedisProcess target, GracePeriod gracePeriod) throws RedisException {
+        try {
+            return stopWrites(target, System.nanoTime() + FENCE_TIMEOUT_NANOS, gracePeriod);
+        } catch (RedisException e) {
+            if (e.kind() != RedisException.Kind.NO_ANSWER || !writability.isFenced()) {
+                throw e;
+            }
+            return stopWrites(target, System.nanoTime() + READ_ONLY_TIMEOUT_NANOS, gracePeriod);
+        }
+    }
+
+    /**
+     * Makes the server refuse writes, after ending a script that is in the way.
+     *
+     * @return true if the server was a primary
+     */
+    private boolean stopWrites(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
+        try {
+            return demote(target, deadline, gracePeriod);
+        } catch (RedisException e) {
+            if (!e.hasCode("BUSY")) {
+                throw e;
+            }
+            killScript(fenceConnection, target, e, deadline);
+            return demote(target, deadline, gracePeriod);
+        }
+    }
+
+    private boolean demote(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
+        long start = System.nanoTime();
+        List<String[]> commands = List.of(
+                new String[] {"INFO", "replication"}, new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
+        List<Object> replies = fenceConnection.withConnection(
+                target, deadline, conn -> conn.exchange(deadline, gracePeriod, commands));
+        RedisConnection.check(replies.get(0));
+        ServerInfo info = ServerInfo.parse(RedisConnection.text(replies.get(0)));
+        boolean primary = info.primary();
+        if (primary) {
+            List<String[]> demoteCommands = List.<String[]>of(STOP_REPLICATION);
+            RedisConnection.check(fenceConnection
+                    .withConnection(target, deadline, conn -> conn.exchange(deadline, gracePeriod, demoteCommands))
+                    .get(0));
+        }
+        if (!info.readOnly()) {
+            // Else it matters to nobody whether the setting could be made.
+            RedisConnection.check(replies.get(1));
+        }
+        LOG.info("writes refused in {} us", (System.nanoTime() - start) / 1_000);
+        return primary;
+    }
+
+    /**
+     * Ends a script that keeps the server from doing anything else.
+     *
+     * @throws RedisException if the script can't be ended because it has written
+     */
+    private static void killScript(
+            ReconnectingRedisConnection connection, RedisProcess target, RedisException busy, long deadline)
+            throws RedisException {
+        String kind = String.valueOf(busy.getMessage()).contains("FUNCTION KILL") ? "FUNCTION" : "SCRIPT";
+        LOG.warn("ending a script of a client: {}", busy.getMessage());
+        Object reply = connection
+                .exchange(target, deadline, new String[] {kind, "KILL"})
+                .get(0);
+        if (!RedisConnection.text(reply).startsWith("NOTBUSY")) {
+            RedisConnection.check(reply);
+        }
+        while (true) {
+            Object response = connection
+                    .exchange(target, deadline, new String[] {"INFO", "replication"})
+                    .get(0);
+            if (!RedisConnection.text(response).startsWith("BUSY")) {
+                return;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw RedisException.noResponse("a script that was told to end goes on");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    /** Cuts the clients of a server that isn't the primary any more, so that they look for the new one. Their writes are refused already. */
+    private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target) {
+        long start = System.nanoTime();
+        long deadline = start + DISCONNECT_TIMEOUT_NANOS;
+        try {
+            long disconnected = connection.withConnection(target, deadline, conn -> {
+                Object clientList = conn.run(deadline, List.<String[]>of(RedisConnection.CLIENT_LIST))
+                        .get(0);
+                List<String[]> kills = ClientKiller.killAll(
+                        RedisConnection.text(clientList), settings.agent().user(), connections.ownIds(), conn.id());
+                kills.add(new String[] {"CLIENT", "KILL", "TYPE", "pubsub"});
+                kills.add(UNPAUSE);
+                // A client that has gone by itself meanwhile is an error among the answers.
+                long clients = 0;
+                for (Object reply : conn.exchange(deadline, kills)) {
+                    clients += reply instanceof Long number ? number : 0;
+                }
+                return clients;
+            });
+            LOG.info("cut {} clients in {} us", disconnected, (System.nanoTime() - start) / 1_000);
+        } catch (RedisException e) {
+            LOG.warn("cutting the clients, whose writes are refused already: {}", e.getMessage());
+            connectionReset.reset();
+        }
+    }
+
+    @Nullable
+    Observation seal(long deadline) throws EngineException {
+        RedisProcess server = monitor.requireAlive();
+        return withRaisedPriority(server, () -> seal(server, deadline));
+    }
+
+    private @Nullable Observation seal(RedisProcess server, long deadline) throws EngineException {
+        String operation = "stopping the input";
+        try {
+            if (probe.replicaMayBePaused()) {
+                // Redis forgets how far a paused replica has come when its link ends, and it counts as one that lacks
+                // everything. This takes a turn of the server's for itself, which clients wait for.
+                commandConnection.withConnection(
+                        server, deadline, conn -> conn.exchange(deadline, List.<String[]>of(UNPAUSE)));
+            }
+            try {
+                return stopReplication(server, deadline);
+            } catch (RedisException e) {
+                if (!e.hasCode("BUSY")) {
+                    throw e;
+                }
+                killScript(commandConnection, server, e, deadline);
+                return stopReplication(server, deadline);
+            }
+        } catch (RedisException e) {
+            throw toEngineException(operation, e);
+        }
+    }
+
+    /** Stops the input and reads the position in one turn of the server, since all that waits for the position waits for this. */
+    private @Nullable Observation stopReplication(RedisProcess server, long deadline) throws RedisException {
+        List<String[]> commands = new ArrayList<>();
+        commands.add(new String[] {"INFO", "replication"});
+        commands.add(STOP_REPLICATION);
+        commands.addAll(RedisProbe.PROBE_COMMANDS);
+        int generation = writability.generation();
+        List<Object> replies = commandConnection.withConnection(server, deadline, conn -> conn.run(deadline, commands));
+        if (ServerInfo.parse(RedisConnection.text(replies.get(2))).rejectsWrites()) {
+            writability.markFenced(generation);
+        }
+        if (ServerInfo.parse(RedisConnection.text(replies.get(0))).primary()) {
+            disconnectAllClients(commandConnection, server);
+        }
+        return probe.toObservation(server, replies.subList(2, replies.size()));
+    }
+
+    // Planned switches.
+
+    @Nullable
+    Observation drain(long deadline) throws EngineException {
+        String operation = "refusing new writes for a switch";
+        Snapshot before;
+        try {
+            before = readSnapshot(operation, deadline);
+        } catch (EngineException e) {
+            throw new EngineException(e.getMessage() + ": nothing was changed, writes are open where they were", e);
+        }
+        if (!before.info().primary() || before.config().isDrained()) {
+            return probe.toObservation(before.server(), before.responses());
+        }
+        LiveSettings config = before.config();
+        int maxLag = config.maxLagSeconds() == 0 ? LiveSettings.DEFAULT_MAX_LAG_SECONDS : config.maxLagSeconds();
+        List<String[]> commands = new ArrayList<>();
+        commands.add(new String[] {"CLIENT", "PAUSE", PAUSE_MILLIS, "WRITE"});
+        commands.add(configSet(LiveSettings.DRAINED, maxLag, LiveSettings.NO_PINGS));
+        commands.addAll(RedisProbe.PROBE_COMMANDS);
+        try {
+            List<Object> replies = commandConnection.withConnection(before.server(), deadline, conn -> {
+                try {
+                    return conn.run(deadline, commands);
+                } catch (RedisException e) {
+                    // Behind what may still be carried out, on the same connection: whatever becomes of it, this comes
+                    // after.
+                    conn.send(List.of(
+                            configSet(config.minReplicas(), config.maxLagSeconds(), probe.pingSeconds()), UNPAUSE));
+                    conn.await(System.nanoTime() + UNDO_TIMEOUT_NANOS);
+                    throw e;
+                }
+            });
+            return probe.toObservation(before.server(), replies.subList(2, 4));
+        } catch (RedisException e) {
+            throw toEngineException(
+                    operation,
+                    e.kind() == RedisException.Kind.NO_ANSWER || e.hasCode("BUSY")
+                            ? RedisException.noResponse(e.getMessage()
+                                    + ": a script or another long command holds it up; writes are open again")
+                            : e);
+        }
+    }
+
+    private static String[] configSet(int minReplicas, int maxLag, int pingSeconds) {
+        return new String[] {
+            "CONFIG",
+            "SET",
+            "min-replicas-to-write",
+            Integer.toString(minReplicas),
+            "min-replicas-max-lag",
+            Integer.toString(maxLag),
+            "repl-ping-replica-period",
+            Integer.toString(pingSeconds)
+        };
+    }
+
+    // Opening.
+
+    void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
+        Object unused = withRaisedPriority(monitor.requireAlive(), () -> {
+            enableWrites(request, leaseValid, deadline);
+            return null;
+        });
+    }
+
+    private void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
+            throws EngineException {
+        String operation = "opening writes";
+        Snapshot snapshot = awaitPosition(operation, request.targetPosition(), deadline);
+        boolean replica = !snapshot.info().primary();
+        String[] configCommand =
+                configSet(request.requiredAcks(), snapshot.config().maxLagSeconds(), probe.pingSeconds());
+        boolean sent = false;
+        try {
+            // Not both at once: where the setting fails, writes must stay closed.
+            if (replica && !isConfigured(snapshot.config(), request.requiredAcks())) {
+                commandConnection.run(snapshot.server(), deadline, configCommand);
+            }
+            if (!leaseValid.getAsBoolean()) {
+                throw new EngineException(operation + ": the permission for epoch " + request.epoch()
+                        + " has run out: writes stay closed");
+            }
+            sent = true;
+            // An order that is lost on its way must not be given again: there is no permission for that.
+            commandConnection.withConnection(
+                    snapshot.server(),
+                    deadline,
+                    atMostOnce(conn -> replica
+                            ? conn.run(deadline, List.of(new String[] {"REPLICAOF", "NO", "ONE"}, UNPAUSE))
+                            : conn.run(deadline, List.of(configCommand, UNPAUSE))));
+        } catch (RedisException e) {
+            if (sent
+                    && e.kind() == RedisException.Kind.NO_ANSWER
+                    && snapshot.server().process().pollExit() == null) {
+                exitHandler.kill(
+                        snapshot.server().process(),
+                        "an order to open writes wasn't answered in time, and might be carried out when there is no"
+                                + " permission any more");
+            }
+            throw toEngineException(operation, e);
+        }
+    }
+
+    private boolean isConfigured(LiveSettings config, int minReplicas) {
+        return config.minReplicas() == minReplicas && config.pingSeconds() == probe.pingSeconds();
+    }
+
+    private static <T> ReconnectingRedisConnection.Callback<T> atMostOnce(
+            ReconnectingRedisConnection.Callback<T> callback) {
+        boolean[] tried = {false};
+        return conn -> {
+            if (tried[0]) {
+                throw RedisException.lost("the connection ended with an order to open writes on its way");
+            }
+            tried[0] = true;
+            return callback.call(conn);
+        };
+    }
+
+    private Snapshot awaitPosition(String operation, String targetPosition, long deadline) throws EngineException {
+        PositionKind kind = PositionKind.REPLICATION_OFFSET;
+        Position target = kind.parse(targetPosition);
+        while (true) {
+            Snapshot snapshot = readSnapshot(operation, deadline);
+            String position = snapshot.info().position();
+            boolean loaded = !snapshot.info().loading() && !snapshot.info().syncing();
+            if (loaded && kind.parse(position).covers(target)) {
+                return snapshot;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new EngineException(operation + ": it has '" + position + "' of the history (must have '"
+                        + targetPosition + "'" + (loaded ? ")" : ", and be without a copy or a file to be read)"));
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    void setRequiredAcks(int expectedAcks, int requiredAcks, long deadline) throws EngineException {
+        String operation = "setting min-replicas-to-write to " + requiredAcks;
+        Snapshot snapshot = readSnapshot(operation, deadline);
+        int actual = snapshot.config().requiredAcks();
+        if (actual != expectedAcks) {
+            throw new EngineException(operation + ": it is " + actual + " (must be " + expectedAcks
+                    + " still): somebody else has changed it");
+        }
+        run(operation, snapshot.server(), deadline, new String[] {
+            "CONFIG", "SET", "min-replicas-to-write", Integer.toString(requiredAcks)
+        });
+    }
+
+    void finishPromotion(long deadline) throws EngineException {
+        run("ending a pause of clients", monitor.requireAlive(), deadline, UNPAUSE);
+    }
+
+    private void run(String operation, RedisProcess server, long deadline, String[]... commands)
+            throws EngineException {
+        try {
+            commandConnection.run(server, deadline, commands);
+        } catch (RedisException e) {
+            throw toEngineException(operation, e);
+        }
+    }
+
+    // Following.
+
+    void follow(FollowRequest request, long deadline) throws EngineException {
+        String operation = "following " + request.source();
+        Snapshot snapshot = readSnapshot(operation, deadline);
+        boolean primary = snapshot.info().primary();
+        List<String[]> commands = new ArrayList<>();
+        boolean hasDrainSettings =
+                snapshot.config().minReplicas() != 0 || snapshot.config().pingSeconds() == LiveSettings.NO_PINGS;
+        Credentials account = settings.replication();
+        if (account != null) {
+            commands.add(
+                    new String[] {"CONFIG", "SET", "masteruser", account.user(), "masterauth", account.password()});
+        }
+        if (!snapshot.info().readOnly()) {
+            commands.add(new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
+        }
+        boolean sourceChanges =
+                primary || !request.source().equals(snapshot.info().source());
+        if (sourceChanges) {
+            reconnects = 0;
+            nextReconnectNanos = System.nanoTime() + RECONNECT_DELAY_NANOS;
+            commands.add(replicaOf(request.source()));
+        } else if (shouldReconnect(snapshot.info())) {
+            // The same order again does nothing by itself. The history stays, so what follows is still a partial copy.
+            commands.add(STOP_REPLICATION);
+            commands.add(replicaOf(request.source()));
+        }
+        if (hasDrainSettings) {
+            // Only now that it is a replica: the other way round it would take writes in between.
+            commands.add(configSet(0, snapshot.config().maxLagSeconds(), probe.pingSeconds()));
+        }
+        int generation = writability.generation();
+        if (!commands.isEmpty()) {
+            run(operation, snapshot.server(), deadline, commands.toArray(String[][]::new));
+        }
+        // A replica, and read-only: one or the other may have taken a command of these.
+        writability.markFenced(generation);
+        probe.setSendsAcks(request.sendsAcks());
+        if (sourceChanges) {
+            // Also where it was a replica already: a client of the primary that was just demoted may have come back
+            // before it
+            // was told of the new one, and would stay.
+            disconnectAllClients(commandConnection, snapshot.server());
+        }
+    }
+
+    int disconnectClients(long deadline) throws EngineException {
+        Credentials replication = settings.replication();
+        try {
+            return commandConnection.withConnection(monitor.requireAlive(), deadline, conn -> {
+                Object clientList = conn.run(deadline, List.<String[]>of(RedisConnection.CLIENT_LIST))
+                        .get(0);
+                List<String[]> kills = ClientKiller.killApplications(
+                        RedisConnection.text(clientList),
+                        replication == null ? null : replication.user(),
+                        connections.ownIds(),
+                        conn.id());
+                int clients = 0;
+                for (Object response : kills.isEmpty() ? List.of() : conn.run(deadline, kills)) {
+                    clients += response instanceof Long number ? number.intValue() : 0;
+                }
+                return clients;
+            });
+        } catch (RedisException e) {
+            throw toEngineException("disconnecting the clients of a former primary", e);
+        }
+    }
+
+    private static String[] replicaOf(HostPort source) {
+        return new String[] {"REPLICAOF", source.host(), Integer.toString(source.port())};
+    }
+
+    /**
+     * True if the replica should ask its source again now. A new primary answers NOMASTERLINK just before its promotion, and Redis
+     * retries only within a second: meanwhile no replica gets its writes. The retries come later and later, and then end, since each one
+     * breaks off an answer that is only slow.
+     */
+    private boolean shouldReconnect(ServerInfo info) {
+        long nowNanos = System.nanoTime();
+        if (info.link().up() || info.syncing() || reconnects >= MAX_RECONNECTS || nowNanos - nextReconnectNanos < 0) {
+            return false;
+        }
+        reconnects++;
+        nextReconnectNanos = nowNanos + (RECONNECT_DELAY_NANOS << reconnects);
+        return true;
+    }
+}

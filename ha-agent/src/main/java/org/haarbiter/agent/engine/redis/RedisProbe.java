@@ -1,0 +1,560 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.disk.DiskCanary;
+import org.haarbiter.agent.engine.probe.ProbeException;
+import org.haarbiter.agent.engine.probe.RejectedConnections;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.agent.process.ProcessTable;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.UnixSocket;
+import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.Severity;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/** Asks a Redis server how it is, and reads the answer. One thread probes; any thread may ask what was seen. */
+final class RedisProbe implements ServerProbe<RedisProcess> {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisProbe.class);
+
+    private static final int LINK_DOWN_SECONDS = 5;
+    private static final Pattern PROGRAM = Pattern.compile("(redis|valkey).*server.*");
+    private static final int ERROR_BYTES = 128;
+
+    /** How long to wait for the error of a server at {@code maxclients}. Any other server sends nothing. */
+    private static final long ERROR_WAIT_NANOS = 50_000_000;
+
+    static final List<String[]> PROBE_COMMANDS = List.<String[]>of(ServerInfo.COMMAND, LiveSettings.COMMAND);
+
+    private final RedisSettings settings;
+    private final RedisConnections connections;
+    private final ExitHandler exitHandler;
+    private final RedisHousekeeper housekeeper;
+    private final PersistenceLossEstimator lossEstimator;
+    private final LastContactTracker lastContact = new LastContactTracker();
+    private final RejectedConnections rejectedConnections = new RejectedConnections("maxclients");
+    private final ServerMonitor<RedisProcess> monitor;
+
+    /** The failed changes of the attached process. */
+    private volatile ReplicationErrorCounter replicationErrors = new ReplicationErrorCounter();
+
+    private volatile boolean replicaMayBePaused;
+
+    private volatile @Nullable LiveSettings lastSettings;
+
+    /** True if the last {@link RedisEngine#follow} asked for acknowledgements. The server always acknowledges, wanted or not. */
+    private volatile boolean sendsAcks = true;
+
+    /** How often a primary pings its replicas when it isn't drained. */
+    private volatile int pingSeconds = 1;
+
+    /** Only the probing thread uses it. */
+    private @Nullable RedisConnection probeConnection;
+
+    RedisProbe(
+            RedisSettings settings,
+            RedisConnections connections,
+            ExitHandler exitHandler,
+            RedisHousekeeper housekeeper,
+            PersistenceLossEstimator lossEstimator) {
+        this.settings = settings;
+        this.connections = connections;
+        this.exitHandler = exitHandler;
+        this.housekeeper = housekeeper;
+        this.lossEstimator = lossEstimator;
+        this.monitor = new ServerMonitor<>(
+                settings.address(),
+                this,
+                settings.timeouts().probeTimeoutMillis(),
+                settings.timeouts().busyTimeoutMillis());
+    }
+
+    ServerMonitor<RedisProcess> monitor() {
+        return monitor;
+    }
+
+    /**
+     * True if the newest probe found a replica on which a command waits. That may be the source's command, waiting for the end of a
+     * pause.
+     */
+    boolean replicaMayBePaused() {
+        return replicaMayBePaused;
+    }
+
+    /** The server's data was replaced by a whole copy. */
+    void onFullResync() {
+        replicationErrors.onFullResync();
+    }
+
+    boolean sendsAcks() {
+        return sendsAcks;
+    }
+
+    void setSendsAcks(boolean enabled) {
+        sendsAcks = enabled;
+    }
+
+    int pingSeconds() {
+        return pingSeconds;
+    }
+
+    @Override
+    public WatchedProcess process(RedisProcess server) {
+        return server.process();
+    }
+
+    @Override
+    public void connect(long deadlineNanos) throws ProbeException {
+        RedisConnection connection = probeConnection;
+        if (connection == null) {
+            try {
+                connection = connections.connect(deadlineNanos);
+            } catch (ConnectException e) {
+                throw ProbeException.notListening(
+                        monitor.server() != null
+                                ? String.valueOf(e.getMessage())
+                                : "nobody listens at " + settings.address() + " (" + e.getMessage()
+                                        + "): start the server");
+            } catch (IOException e) {
+                checkConnectionLimit(deadlineNanos);
+                throw ProbeException.unreachable("can't connect to " + settings.address() + ": " + e.getMessage());
+            }
+            probeConnection = connection;
+        }
+        if (!connection.isReady()) {
+            login(connection, deadlineNanos);
+        }
+    }
+
+    /**
+     * Throws if the server is at {@code maxclients}. Its TLS port then closes connections before the handshake, without a reason. Its
+     * Unix socket sends the error unasked.
+     */
+    private void checkConnectionLimit(long deadlineNanos) throws ProbeException {
+        Path socket = settings.socket();
+        if (socket == null || settings.tls() == null) {
+            return;
+        }
+        try (UnixSocket peer = UnixSocket.connect(socket)) {
+            byte[] bytes = new byte[ERROR_BYTES];
+            long now = System.nanoTime();
+            int count = peer.read(bytes, 0, bytes.length, now + Math.min(ERROR_WAIT_NANOS, deadlineNanos - now));
+            String error = new String(bytes, 0, count, StandardCharsets.UTF_8).strip();
+            if (error.startsWith("-ERR max number of clients")) {
+                throw atConnectionLimit(error.substring(1));
+            }
+        } catch (IOException e) {
+            LOG.debug("checking at {} whether the server is at maxclients: {}", socket, e.toString());
+        }
+    }
+
+    private static ProbeException atConnectionLimit(String error) {
+        return ProbeException.loginRejected(
+                ServerState.REFUSING,
+                "it turns new connections away, the agent's too (" + error + "): raise maxclients");
+    }
+
+    private void login(RedisConnection connection, long deadlineNanos) throws ProbeException {
+        try {
+            connection.login(deadlineNanos);
+        } catch (RedisException e) {
+            if (e.kind() != RedisException.Kind.REFUSED) {
+                throw toProbeException(e);
+            }
+            throw e.tooManyClients()
+                    ? atConnectionLimit(String.valueOf(e.getMessage()))
+                    : ProbeException.loginRejected(
+                            ServerState.UNKNOWN,
+                            "the agent can't log in as " + settings.agent().user() + " (" + e.code()
+                                    + "): check user and password in " + settings.credentialsFile()
+                                    + ", or ACL SETUSER "
+                                    + settings.agent().user() + " on >PASSWORD");
+        }
+    }
+
+    @Override
+    public void send() throws ProbeException {
+        try {
+            Objects.requireNonNull(probeConnection).send(PROBE_COMMANDS);
+        } catch (RedisException e) {
+            throw toProbeException(e);
+        }
+    }
+
+    @Override
+    public Observation read(long deadlineNanos) throws ProbeException {
+        List<Object> responses;
+        try {
+            responses = Objects.requireNonNull(probeConnection).await(deadlineNanos);
+            RedisConnection.check(responses.get(0));
+        } catch (RedisException e) {
+            throw toProbeException(e);
+        }
+        ServerInfo info = ServerInfo.parse(RedisConnection.text(responses.get(0)));
+        attachProcess(info);
+        Observation observation = buildObservation(info, responses.get(1), true);
+        monitor.recordWritable(observation.writable());
+        return observation;
+    }
+
+    /** Finds the process that has given this answer. */
+    private void attachProcess(ServerInfo info) throws ProbeException {
+        RedisProcess known = monitor.server();
+        if (known != null && known.runId().equals(info.instance().id()) && monitor.isAlive()) {
+            return;
+        }
+        Path socket = settings.socket();
+        try {
+            int pid = info.instance().processId();
+            if (socket != null) {
+                try (UnixSocket peer = UnixSocket.connect(socket)) {
+                    int creator = peer.peerPid();
+                    // The socket's creator may be a proxy or a service manager.
+                    if (isServer(creator, pid)) {
+                        pid = creator;
+                    }
+                }
+            }
+            if (!isServer(pid, info.instance().processId())) {
+                throw unidentifiedProcess(
+                        "process " + pid + ", which INFO names, is not a Redis or Valkey server here: run the"
+                                + " agent in the server's pid namespace, or give the server's own Unix socket in 'socket'");
+            }
+            ServerProcess process = ServerProcess.of(pid);
+            if (!isListening(process)) {
+                process.close();
+                throw unidentifiedProcess(
+                        socket == null
+                                ? "process " + pid + ", which INFO names, doesn't listen at " + settings.address()
+                                        + ": give the server's Unix socket in 'socket'"
+                                : "the server of " + socket + " doesn't listen at port "
+                                        + settings.address().port()
+                                        + ": 'address' must have its own port, not that of a mapping");
+            }
+            if (known != null && known.instance().equals(process.instance()) && !monitor.isAlive()) {
+                process.close();
+                throw ProbeException.connectionLost("its sockets take connections until its memory is freed");
+            }
+            attach(new RedisProcess(process, info.instance().id()));
+        } catch (IOException e) {
+            throw unidentifiedProcess("its process isn't known: " + e.getMessage());
+        }
+    }
+
+    /** A sandbox with PrivateUsers, like that of Debian's unit, hides the server's descriptors even from its own user. */
+    private boolean isListening(ServerProcess process) throws IOException {
+        return process.listensAt(settings.address().port(), "server");
+    }
+
+    private static boolean isServer(int pid, int reportedPid) throws IOException {
+        return ProcessTable.isRunning(pid, PROGRAM) && ProcessTable.namespacePid(pid) == reportedPid;
+    }
+
+    private ProbeException unidentifiedProcess(String message) {
+        disconnect();
+        return ProbeException.rejected(ServerState.UNKNOWN, message);
+    }
+
+    private void attach(RedisProcess server) {
+        monitor.attach(server);
+        lastSettings = null;
+        rejectedConnections.reset();
+        replicationErrors = new ReplicationErrorCounter();
+        housekeeper.reset();
+        exitHandler.processWatch(server.process());
+    }
+
+    /**
+     * The observation of a server that has answered.
+     *
+     * @param onProbeThread true if the observing thread got the answer: only that thread measures times
+     */
+    private Observation buildObservation(ServerInfo info, Object configReply, boolean onProbeThread) {
+        RedisProcess server = Objects.requireNonNull(monitor.server());
+        List<Problem> problems = new ArrayList<>();
+        List<Problem> blockers = new ArrayList<>();
+        if (info.instance().clustered()) {
+            // Not left to the periodic checks: the masters must know it from the first report on.
+            blockers.add(Problem.critical(
+                    ProblemCode.SERVER_MODE_UNSUPPORTED,
+                    "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.",
+                    "Stop this agent. The arbiter manages only servers with 'cluster-enabled no'."));
+        }
+        LiveSettings config;
+        if (configReply instanceof JedisDataException error) {
+            config = lastSettings;
+            blockers.add(AclRequirements.rejectionProblem(
+                    "CONFIG",
+                    "GET",
+                    String.valueOf(error.getMessage()),
+                    settings.agent().user()));
+        } else {
+            config = LiveSettings.parse(configReply);
+            lastSettings = config;
+            if (config.pingSeconds() != LiveSettings.NO_PINGS && config.pingSeconds() > 0) {
+                pingSeconds = config.pingSeconds();
+            }
+        }
+        if (onProbeThread) {
+            lastContact.update(info, System.nanoTime());
+            replicationErrors.update(info);
+            housekeeper.trackResync(info);
+            rejectedConnections.update(info.clients().rejected());
+        }
+        boolean drained = config != null && config.isDrained();
+        if (info.primary() && config != null && !drained && config.pingSeconds() == LiveSettings.NO_PINGS) {
+            problems.add(Problem.warning(
+                    ProblemCode.UNSAFE_SERVER_SETTING,
+                    "repl-ping-replica-period is " + LiveSettings.NO_PINGS
+                            + " (must be 1). An interrupted switchover left this value.",
+                    "Run CONFIG SET repl-ping-replica-period 1 on this server."));
+        }
+        Problem diskFull = housekeeper.resyncDiskFull();
+        if (diskFull != null) {
+            problems.add(diskFull);
+        } else if (info.source() != null
+                && !info.link().up()
+                && !info.syncing()
+                && info.link().downSeconds() >= LINK_DOWN_SECONDS) {
+            problems.add(Problem.warning(
+                    ProblemCode.REPLICATION_ERROR,
+                    "The replication link to " + info.source() + " has been down for "
+                            + info.link().downSeconds() + " s.",
+                    "Read the cause in the server's log."));
+        }
+        if (info.outOfMemory()) {
+            problems.add(Problem.warning(
+                            ProblemCode.REDIS_OUT_OF_MEMORY,
+                            (info.primary() ? "The server rejects" : "Once promoted, the server would reject")
+                                    + " writes (OOM): it uses " + (info.memory().usedBytes() >> 20)
+                                    + " MB, maxmemory is "
+                                    + (info.memory().maxBytes() >> 20) + " MB, and "
+                                    + info.memory().policy() + " evicts no key.",
+                            "Raise maxmemory, or delete keys.")
+                    .withSeverity(info.primary() ? Severity.CRITICAL : Severity.WARNING));
+        }
+        boolean snapshotFailing = !info.primary() && stopsOnFailedSnapshot(info, config);
+        if (snapshotFailing) {
+            problems.add(
+                    Problem.warning(
+                            ProblemCode.REDIS_SNAPSHOT_FAILING,
+                            "The last snapshot failed. The server is promoted last, because it would reject writes (MISCONF).",
+                            "Read the cause in the server's log, free space or fix the directory's permissions, then run BGSAVE."));
+        }
+        long failedCommands = replicationErrors.unresolved(info);
+        if (failedCommands > 0) {
+            problems.add(Problem.warning(
+                    ProblemCode.REDIS_REPLICA_DIVERGED,
+                    "Replicated commands failed on this server (" + failedCommands
+                            + "), so its data differs from the primary's. It is promoted last.",
+                    "Fix the cause that the server's log names, then run hactl fence and hactl rebuild."));
+        }
+        replicaMayBePaused = !info.primary() && info.clients().blocked() > 0;
+        housekeeper.setFailingOver(info.role().failingOver());
+        housekeeper.setClientsBlocked(
+                info.primary() && !drained && info.clients().blocked() > 0);
+        if (info.role().failingOver()) {
+            problems.add(Problem.critical(
+                    ProblemCode.REDIS_WRITES_PAUSED,
+                    "Writes are blocked by a FAILOVER command from another client."
+                            + (housekeeper.isAdopted() ? " The agent aborts it within seconds." : ""),
+                    housekeeper.isAdopted() ? "" : "If it does not finish, run FAILOVER ABORT on this server."));
+        }
+        problems.addAll(housekeeper.problems());
+        Problem killProblem = server.process().killProblem();
+        if (killProblem != null) {
+            problems.add(killProblem);
+        }
+        for (Problem blocker : housekeeper.blockers()) {
+            if (!blockers.contains(blocker)) {
+                blockers.add(blocker);
+            }
+        }
+        ServerState state = ServerState.RUNNING;
+        String detail = "";
+        String rejection = rejectionReason(info, config);
+        DiskCanary.DiskFailure disk = housekeeper.diskFailure(info);
+        if (info.loading()) {
+            state = ServerState.STARTING;
+            detail = info.syncing()
+                    ? "it reads the copy that " + info.source() + " has sent"
+                    : "it reads its data from the disk";
+        } else if (disk != null) {
+            state = disk.state();
+            detail = disk.detail();
+        } else if (rejection != null) {
+            state = ServerState.REFUSING;
+            detail = rejection;
+        }
+        String position = info.position();
+        boolean writable = info.primary() ? !drained : !info.readOnly();
+        boolean hasSource = info.source() != null;
+        int maxLagSeconds = config == null || config.maxLagSeconds() == 0
+                ? LiveSettings.DEFAULT_MAX_LAG_SECONDS
+                : config.maxLagSeconds();
+        return new Observation(
+                new ServerStatus(
+                        state,
+                        detail,
+                        server.instance(),
+                        settings.address().toString(),
+                        info.instance().version(),
+                        writable && !info.loading()),
+                new ReplicationStatus(
+                        info.source(),
+                        hasSource && (info.link().up() || info.syncing()),
+                        hasSource && info.link().up() && !info.syncing() && !info.loading(),
+                        position,
+                        position,
+                        hasSource && info.link().up() ? 0 : -1,
+                        hasSource ? lastContact.lastSeenMillis(System.nanoTime()) : -1),
+                new AckStatus(
+                        info.syncReplicaCount(maxLagSeconds),
+                        config == null ? 0 : config.requiredAcks(),
+                        0,
+                        info.replicas(maxLagSeconds)),
+                sendsAcks,
+                problems,
+                false,
+                // 0 is never.
+                info.role().priority() > 0 && (snapshotFailing || housekeeper.promoteLast() || failedCommands > 0)
+                        ? Observation.LAST_PRIORITY
+                        : info.role().priority(),
+                null,
+                new Eligibility(
+                        blockers,
+                        Collections.emptySortedMap(),
+                        "",
+                        lossEstimator.update(server.instance(), info, config, System.nanoTime()),
+                        info.memory().keys() == 0 && !info.loading() && !info.syncing(),
+                        false,
+                        housekeeper.configSnapshot(),
+                        lossEstimator.prior(server.instance())),
+                !info.loading(),
+                false,
+                0);
+    }
+
+    /** True if a failed snapshot would make this server refuse writes as a primary. */
+    private static boolean stopsOnFailedSnapshot(ServerInfo info, @Nullable LiveSettings config) {
+        return info.persistence().saveFailed()
+                && config != null
+                && config.stopsOnSaveError()
+                && !config.savePoints().isEmpty();
+    }
+
+    /** The reason why the server turns clients or writes away; null if it doesn't. */
+    private @Nullable String rejectionReason(ServerInfo info, @Nullable LiveSettings config) {
+        String maxClientsMessage = rejectedConnections.message(
+                info.clients().connected(), info.clients().max());
+        if (maxClientsMessage != null || !info.primary()) {
+            return maxClientsMessage;
+        }
+        if (stopsOnFailedSnapshot(info, config)) {
+            return "it refuses writes (MISCONF): the last snapshot couldn't be written; its log says why (no room, or no"
+                    + " right to write in its directory)";
+        }
+        return info.persistence().aofEnabled() && info.persistence().aofFailed()
+                ? "it refuses writes (MISCONF): its append-only file can't be written; its log says why"
+                : null;
+    }
+
+    /**
+     * The observation that a command got from {@link #PROBE_COMMANDS}. A command can't judge the server's condition, so that comes from the newest
+     * probe. Null if that probe was of another process, or found the server not running.
+     */
+    @Nullable
+    Observation toObservation(RedisProcess server, List<Object> responses) {
+        if (monitor.lastRunning(server.instance()) == null
+                || responses.get(0) instanceof JedisDataException
+                || responses.get(1) instanceof JedisDataException) {
+            return null;
+        }
+        return buildObservation(ServerInfo.parse(RedisConnection.text(responses.get(0))), responses.get(1), false);
+    }
+
+    private ProbeException toProbeException(RedisException e) {
+        String message = String.valueOf(e.getMessage());
+        return switch (e.kind()) {
+            case LOST -> ProbeException.connectionLost("the agent's connection ended: " + message);
+            case NO_ANSWER -> {
+                attachUnresponsiveProcess();
+                yield ProbeException.timeout(message);
+            }
+            case REFUSED ->
+                e.hasCode("BUSY")
+                        ? ProbeException.rejected(
+                                ServerState.REFUSING,
+                                "it is busy with a script and refuses everything else (" + message + ")")
+                        : ProbeException.rejected(
+                                ServerState.UNKNOWN,
+                                message.contains("ERR syntax error")
+                                        ? "it is older than Redis 7.0 (must be 7.0 or newer): upgrade the server"
+                                        : AclRequirements.rejectionProblem(
+                                                        "INFO",
+                                                        "",
+                                                        message,
+                                                        settings.agent().user())
+                                                .toString());
+        };
+    }
+
+    /** Finds a process that takes connections and has never answered by its Unix socket, so that it can be fenced. */
+    private void attachUnresponsiveProcess() {
+        Path socket = settings.socket();
+        if (socket == null || monitor.isAlive()) {
+            return;
+        }
+        RedisProcess before = monitor.server();
+        try (UnixSocket peer = UnixSocket.connect(socket)) {
+            ServerProcess process = ServerProcess.of(peer.peerPid());
+            boolean same = before != null && before.instance().equals(process.instance());
+            if (same || !ProcessTable.isRunning(process.pid(), PROGRAM) || !isListening(process)) {
+                process.close();
+            } else {
+                attach(new RedisProcess(process, ""));
+            }
+        } catch (IOException e) {
+            LOG.debug("looking for a server that doesn't answer: {}", e.toString());
+        }
+    }
+
+    @Override
+    public void disconnect() {
+        RedisConnection current = probeConnection;
+        probeConnection = null;
+        if (current != null) {
+            current.close();
+        }
+    }
+
+    @Override
+    public void recheckProcess() {
+        exitHandler.recheck();
+    }
+
+    @Override
+    public long sourceLastSeenMillis(Observation last) {
+        return last.source() == null ? -1 : lastContact.lastSeenMillis(System.nanoTime());
+    }
+}

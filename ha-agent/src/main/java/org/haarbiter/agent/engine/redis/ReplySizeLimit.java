@@ -1,0 +1,75 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+
+/**
+ * Refuses answers by which a server on another host could harm this agent. Jedis reserves memory for as many bytes or elements as an
+ * answer announces, takes any byte for a digit, and recurses into nested lists. An agent that runs out of memory ends, and its
+ * server is fenced. So this class follows the answers (RESP 2) as Jedis does. One thread.
+ */
+final class ReplySizeLimit {
+    /** The size limit of the answers. The largest answer that the agent asks for there has some 500 bytes. */
+    private static final int MAX_BYTES = 256 << 10;
+
+    private static final int MAX_ARRAYS = 16;
+    private static final int MAX_ELEMENTS = 1_000;
+    private static final String TYPE_MARKERS = "+-:$*";
+
+    private long bytes;
+    private int arrays;
+
+    /** How much of a text is still to come, its end of line included. */
+    private long bulkRemaining;
+
+    /** The first character of the line; -1 before it. */
+    private int type = -1;
+
+    private int previous;
+    private long declaredLength;
+    private boolean nullReply;
+
+    /**
+     * Checks the received bytes before Jedis reads them.
+     *
+     * @throws IOException if they are, or announce, more than any correct answer has
+     */
+    void check(byte[] buffer, int from, int count) throws IOException {
+        bytes += count;
+        boolean valid = bytes <= MAX_BYTES;
+        for (int i = from; i < from + count && valid; i++) {
+            if (bulkRemaining > 0) {
+                bulkRemaining--;
+            } else {
+                valid = consume(buffer[i]);
+            }
+        }
+        if (!valid) {
+            throw new IOException("it answers with more than was asked (is it a Redis server?)");
+        }
+    }
+
+    private boolean consume(int next) {
+        boolean valid = true;
+        if (type < 0) {
+            type = next;
+            declaredLength = 0;
+            nullReply = false;
+            arrays += next == '*' ? 1 : 0;
+            valid = TYPE_MARKERS.indexOf(next) >= 0 && arrays <= MAX_ARRAYS;
+        } else if (previous == '\r' && next == '\n') {
+            valid = !nullReply || declaredLength == 1;
+            bulkRemaining = type == '$' && !nullReply ? declaredLength + 2 : 0;
+            type = -1;
+        } else if (type == '$' || type == '*') {
+            boolean digit = next >= '0' && next <= '9';
+            declaredLength = digit ? declaredLength * 10 + next - '0' : declaredLength;
+            nullReply |= next == '-';
+            valid = (digit || next == '\r' || (next == '-' && previous == type))
+                    && previous != '\r'
+                    && declaredLength <= (nullReply ? 1 : type == '*' ? MAX_ELEMENTS : MAX_BYTES);
+        }
+        // Of two that aren't a line's end both belong to the text, so the second begins none.
+        previous = previous == '\r' ? 0 : next;
+        return valid;
+    }
+}

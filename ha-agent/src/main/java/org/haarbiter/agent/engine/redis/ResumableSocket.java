@@ -1,0 +1,215 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A connection on which a caller can wait for an answer to begin, give up, and wait again later. Jedis treats a read timeout as the
+ * end of the connection, but a stalled server goes on and answers the earlier request. One thread at a time.
+ */
+final class ResumableSocket extends Socket {
+    private static final int BUFFER_BYTES = 16 * 1024;
+
+    private final Socket socket;
+    private final Input input;
+    private final @Nullable ReplySizeLimit sizeLimit;
+    private volatile long deadlineNanos;
+
+    /**
+     * Wraps an existing connection.
+     *
+     * @param sizeLimit the limits on answers; null for the server beside this agent, which is trusted
+     */
+    ResumableSocket(Socket connected, @Nullable ReplySizeLimit sizeLimit, long deadlineNanos) throws IOException {
+        this.socket = connected;
+        this.sizeLimit = sizeLimit;
+        this.deadlineNanos = deadlineNanos;
+        this.input = new Input(connected.getInputStream());
+    }
+
+    /**
+     * Connects.
+     *
+     * @param tls null for a plain connection
+     */
+    static ResumableSocket connect(
+            HostPort address,
+            @Nullable SSLContext tls,
+            boolean verifyHost,
+            @Nullable ReplySizeLimit sizeLimit,
+            long deadlineNanos)
+            throws IOException {
+        Socket plain = new Socket();
+        try {
+            plain.setTcpNoDelay(true);
+            plain.setKeepAlive(true);
+            plain.connect(new InetSocketAddress(address.host(), address.port()), remainingMillis(deadlineNanos));
+            plain.setSoTimeout(remainingMillis(deadlineNanos));
+            return new ResumableSocket(
+                    tls == null ? plain : startTls(plain, address, tls, verifyHost), sizeLimit, deadlineNanos);
+        } catch (IOException e) {
+            plain.close();
+            throw e;
+        }
+    }
+
+    private static Socket startTls(Socket plain, HostPort address, SSLContext tls, boolean verifyHost)
+            throws IOException {
+        SSLSocket sslSocket =
+                (SSLSocket) tls.getSocketFactory().createSocket(plain, address.host(), address.port(), true);
+        SSLParameters parameters = sslSocket.getSSLParameters();
+        parameters.setProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
+        if (verifyHost) {
+            parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        }
+        sslSocket.setSSLParameters(parameters);
+        sslSocket.startHandshake();
+        return sslSocket;
+    }
+
+    /** When the certificate of the other end ends; null without TLS. */
+    @Nullable
+    Instant certificateExpiry() throws IOException {
+        return socket instanceof SSLSocket sslSocket
+                        && sslSocket.getSession().getPeerCertificates()[0] instanceof X509Certificate certificate
+                ? certificate.getNotAfter().toInstant()
+                : null;
+    }
+
+    /** Sets the deadline for reads, by {@link System#nanoTime}. */
+    void setDeadline(long nanos) {
+        deadlineNanos = nanos;
+    }
+
+    /** Waits until there is something to read; false where the time is over. */
+    boolean awaitInput() throws IOException {
+        return input.fill();
+    }
+
+    private static int remainingMillis(long deadlineNanos) {
+        long remainingNanos = deadlineNanos - System.nanoTime();
+        return (int) Math.max(1, Math.min(60_000, (remainingNanos + 999_999) / 1_000_000));
+    }
+
+    private final class Input extends InputStream {
+        private final InputStream in;
+        private final byte[] buffer = new byte[BUFFER_BYTES];
+        private int position;
+        private int limit;
+
+        Input(InputStream in) {
+            this.in = in;
+        }
+
+        boolean fill() throws IOException {
+            if (position < limit) {
+                return true;
+            }
+            socket.setSoTimeout(remainingMillis(deadlineNanos));
+            try {
+                int count = in.read(buffer);
+                if (count < 0) {
+                    throw new EOFException("the server ended the connection");
+                }
+                position = 0;
+                limit = count;
+                return true;
+            } catch (SocketTimeoutException e) {
+                return false;
+            }
+        }
+
+        @Override
+        public int read(byte[] target, int offset, int length) throws IOException {
+            if (!fill()) {
+                throw new SocketTimeoutException("the rest of an answer didn't come in time");
+            }
+            // No more than a line: Jedis has a buffer of its own, and what it took of the next answer wouldn't be seen
+            // here.
+            int end = position + 1;
+            while (end < limit && buffer[end - 1] != '\n') {
+                end++;
+            }
+            int count = Math.min(length, end - position);
+            if (sizeLimit != null) {
+                sizeLimit.check(buffer, position, count);
+            }
+            System.arraycopy(buffer, position, target, offset, count);
+            position += count;
+            return count;
+        }
+
+        @Override
+        public int read() throws IOException {
+            byte[] single = new byte[1];
+            read(single, 0, 1);
+            return single[0] & 0xff;
+        }
+
+        @Override
+        public int available() {
+            return limit - position;
+        }
+    }
+
+    @Override
+    public InputStream getInputStream() {
+        return input;
+    }
+
+    @Override
+    public OutputStream getOutputStream() throws IOException {
+        return socket.getOutputStream();
+    }
+
+    /** Does nothing: each wait has its own limit, set by {@link #setDeadline}. */
+    @Override
+    public synchronized void setSoTimeout(int millis) {}
+
+    @Override
+    public synchronized int getSoTimeout() {
+        return 0;
+    }
+
+    @Override
+    public boolean isConnected() {
+        return socket.isConnected();
+    }
+
+    @Override
+    public boolean isBound() {
+        return socket.isBound();
+    }
+
+    @Override
+    public boolean isClosed() {
+        return socket.isClosed();
+    }
+
+    @Override
+    public boolean isInputShutdown() {
+        return socket.isInputShutdown();
+    }
+
+    @Override
+    public boolean isOutputShutdown() {
+        return socket.isOutputShutdown();
+    }
+
+    @Override
+    public synchronized void close() throws IOException {
+        socket.close();
+    }
+}

@@ -1,0 +1,138 @@
+package org.haarbiter.agent.process;
+
+import java.io.IOException;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Watches the server's process, tells of its end, and then resets its clients' connections: the kernel ends them only after it has
+ * freed the server's memory. Thread-safe.
+ */
+public final class ExitHandler implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ExitHandler.class);
+    private static final long JOIN_TIMEOUT_MILLIS = 2_000;
+    private static final long KILL_TIMEOUT_NANOS = 1_000_000_000;
+    private static final long POLL_NANOS = 200_000;
+    private static final long RESET_DELAY_NANOS = 15_000_000;
+
+    private final HostPort address;
+    private final ConnectionReset connectionReset;
+    private final ProcessWatch processWatch;
+    private final Thread resetThread;
+    private volatile @Nullable ServerProcess watched;
+    private volatile @Nullable ExitListener listener;
+    private volatile boolean resetPending;
+    private volatile boolean closed;
+
+    /**
+     * Creates a watch that watches nothing before {@link #processWatch}.
+     *
+     * @param address the server's address, for messages
+     * @param processPollIntervalMillis how often to check the process although no event came, 1 to 1000 ms
+     * @param connectionReset resets the connections at that address; the caller still owns it
+     */
+    public ExitHandler(HostPort address, int processPollIntervalMillis, ConnectionReset connectionReset) {
+        this.address = address;
+        this.connectionReset = connectionReset;
+        this.resetThread = new Thread(this::runResetLoop, "reset-at-death");
+        this.processWatch = new ProcessWatch(processPollIntervalMillis, this::handleExit);
+        resetThread.setDaemon(true);
+        resetThread.start();
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#onExit}. */
+    public void onExit(ExitListener exitListener) {
+        listener = exitListener;
+    }
+
+    /** Watches this process from now on instead of the one before, which is closed. */
+    public void processWatch(ServerProcess process) {
+        watched = process;
+        processWatch.watch(process);
+    }
+
+    /** Checks the process at once, on the calling thread. */
+    public void recheck() {
+        processWatch.recheck();
+    }
+
+    private void handleExit(String instance, String evidence) {
+        // The masters first: resetting takes a processor for some milliseconds.
+        ExitListener currentListener = listener;
+        if (currentListener != null) {
+            currentListener.onExit(instance, evidence);
+        }
+        resetPending = true;
+        LockSupport.unpark(resetThread);
+    }
+
+    private void runResetLoop() {
+        while (!closed) {
+            if (resetPending) {
+                resetPending = false;
+                long start = System.nanoTime();
+                ServerProcess current = watched;
+                // Its successor may be there already.
+                ServerProcess exited = current != null && current.exitReason() != null ? current : null;
+                if (exited != null) {
+                    exited.lowerPriority();
+                }
+                // A small server's connections are ended by then, and nobody could take these clients before.
+                LockSupport.parkNanos(RESET_DELAY_NANOS);
+                // With socket activation the listener is systemd's, and the next server inherits it.
+                int resetCount = connectionReset.reset(
+                        exited == null || !exited.isIndirect(), () -> exited != null && !exited.hasFullyExited());
+                if (resetCount >= 0) {
+                    LOG.info(
+                            "reset {} connections of {} in {} us",
+                            resetCount,
+                            address,
+                            (System.nanoTime() - start) / 1_000);
+                }
+            } else {
+                LockSupport.park(this);
+            }
+        }
+    }
+
+    /**
+     * Kills, and waits until the kernel shows that no instruction of the process runs any more.
+     *
+     * @throws EngineException where it can't be killed, or doesn't show as ending within a second
+     */
+    public void kill(ServerProcess target, String reason) throws EngineException {
+        LOG.warn("killing the server, process {}: {}", target.pid(), reason);
+        try {
+            target.kill();
+        } catch (IOException e) {
+            throw new EngineException(String.valueOf(e.getMessage()), e);
+        }
+        long deadline = System.nanoTime() + KILL_TIMEOUT_NANOS;
+        while (target.pollExit() == null) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new EngineException("the server process " + target.pid() + " was sent SIGKILL a second ago and"
+                        + " /proc doesn't show that it ends");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        processWatch.recheck();
+    }
+
+    /** Ends both threads. */
+    @Override
+    public void close() {
+        closed = true;
+        processWatch.close();
+        LockSupport.unpark(resetThread);
+        try {
+            resetThread.join(JOIN_TIMEOUT_MILLIS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,45 @@
+package org.haarbiter.agent.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.function.Predicate;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.TargetRole;
+import org.junit.jupiter.api.Test;
+
+/** Who has one agent's key asks the others for permissions, so that nobody can take over when the primary's host is lost. */
+class PeerLeaseGrantorTest {
+    private static final int MAX_LEASE_MILLIS = 3_000;
+    private static final HostPort PRIMARY = new HostPort("10.0.1.21", 3306);
+
+    private final PeerLeaseGrantor grantor = new PeerLeaseGrantor(
+            new MemberIdentity("shop", "b", "", new HostPort("10.0.1.22", 3306), new HostPort("10.0.1.22", 7500), true),
+            new AgentTimeouts(1, 1, 1, 1, 1, 1, MAX_LEASE_MILLIS, 10, 0),
+            MAX_LEASE_MILLIS,
+            0,
+            0);
+
+    private final Goal replicaGoal =
+            new Goal(1, 4, TargetRole.REPLICA, PRIMARY, "", 0, 0, true, "", PeerList.NONE, "follows a");
+
+    private String rejection(long epoch, long leaseMillis, Predicate<String> isAtHost) {
+        return grantor.respond(
+                        new PeerLeaseRequest("shop", "c", 1, 1, epoch, true, leaseMillis), isAtHost, replicaGoal, 1)
+                .reason();
+    }
+
+    @Test
+    void grantsOnlyBoundedLeasesToPrimaryHost() {
+        assertThat(rejection(4, MAX_LEASE_MILLIS, "10.0.1.23"::equals))
+                .contains("isn't at the primary's address, 10.0.1.21");
+        assertThat(rejection(Long.MAX_VALUE, MAX_LEASE_MILLIS, "10.0.1.23"::equals))
+                .contains("isn't at the primary's address");
+        assertThat(rejection(4, 600_000, PRIMARY.host()::equals)).contains("600000 ms (must be at most 3000)");
+        assertThat(grantor.hasActiveGrant(2)).isFalse();
+        assertThat(rejection(4, MAX_LEASE_MILLIS, PRIMARY.host()::equals)).isEmpty();
+        assertThat(grantor.hasActiveGrant(2)).isTrue();
+    }
+}

@@ -1,0 +1,13 @@
+package org.haarbiter.agent.daemon;
+
+import java.io.IOException;
+import org.haarbiter.common.docs.SettingsPage;
+import org.junit.jupiter.api.Test;
+
+/** The reference of settings says what an agent reads. */
+class AgentSettingsPageTest {
+    @Test
+    void referenceMatchesAgentSettings() throws IOException {
+        SettingsPage.check("## ha-agent.yaml", AgentSettings::from);
+    }
+}

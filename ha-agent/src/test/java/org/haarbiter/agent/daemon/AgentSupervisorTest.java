@@ -1,0 +1,148 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.memory.MemoryEngine;
+import org.haarbiter.agent.engine.memory.MemoryFleet;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Timing;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class AgentSupervisorTest {
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+
+    private static final CompletableFuture<Void> NOW = CompletableFuture.completedFuture(null);
+    private final MemoryFleet fleet = new MemoryFleet();
+    private final MemoryServer server = fleet.add(new HostPort("127.0.0.1", 13_306));
+
+    private AgentSettings writablePrimary(Path directory) throws Exception {
+        new MemoryEngine(fleet, server).promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
+        return settings(directory, 17_409);
+    }
+
+    private AgentSettings settings(Path directory, int agentPort) {
+        return new AgentSettings(
+                new MemberIdentity(
+                        "members", "a", "here", server.address(), new HostPort("127.0.0.1", agentPort), true),
+                List.of(new HostPort("127.0.0.1", 1)),
+                directory,
+                null,
+                null,
+                Timing.Profile.NORMAL.timing(),
+                0,
+                () -> new MemoryEngine(fleet, server),
+                null);
+    }
+
+    @Test
+    void stopHookFencesOnlyAdoptedServer(@TempDir Path directory) throws Exception {
+        AgentSettings settings = writablePrimary(directory);
+        MemoryEngine observer = new MemoryEngine(fleet, server);
+
+        StopHook.fenceAndClose(settings);
+        assertThat(observer.observe(TIMEOUT).writable()).isTrue();
+
+        new EpochFile(directory).write(new EpochStamp(-2, 1, 1, -1, "db-1"));
+        StopHook.fenceAndClose(settings);
+        assertThat(observer.observe(TIMEOUT).writable()).isFalse();
+    }
+
+    @Test
+    void secondAgentStartsOnlyAfterFirstStops(@TempDir Path directory) throws Exception {
+        AgentSettings second = settings(directory.resolve("second"), 17_410);
+        AgentSettings first = writablePrimary(directory.resolve("first"));
+        RunningAgent running = new RunningAgent(first, SystemdUnit.none(), status -> {});
+        try {
+            assertThatIOException()
+                    .isThrownBy(() -> new RunningAgent(second, SystemdUnit.none(), status -> {}).close())
+                    .withMessageContaining("another agent on this host already manages members/a at 127.0.0.1:13306");
+            assertThat(StopHook.isManagedByAnotherAgent(second)).isTrue();
+
+            // Any local user can take the lock, so it must not disarm the hook of an agent that has had a lease.
+            new EpochFile(first.stateDirectory()).write(new EpochStamp(1, 1, 1, 1, "a"));
+            assertThat(StopHook.isManagedByAnotherAgent(first)).isFalse();
+        } finally {
+            running.close();
+        }
+        assertThat(StopHook.isManagedByAnotherAgent(second)).isFalse();
+        new RunningAgent(second, SystemdUnit.none(), status -> {}).close();
+    }
+
+    @Test
+    void fencesAdoptedPrimaryWhenAgentCannotStart(@TempDir Path directory) throws Exception {
+        AgentSettings settings = writablePrimary(directory);
+        Files.writeString(directory.resolve("epoch"), "no number");
+        AgentSupervisor supervisor = new AgentSupervisor(
+                new AgentSupervisor.Version(settings, ""), SystemdUnit.none(), status -> {}, "a", NOW);
+        await(() -> supervisor.failure() != null);
+        MemoryEngine observer = new MemoryEngine(fleet, server);
+        await(() -> {
+            supervisor.checkLiveness(100, 0);
+            return !observer.observe(TIMEOUT).writable();
+        });
+        supervisor.setDesired(null);
+        supervisor.terminated().get();
+    }
+
+    @Test
+    void fencesServerAndReplacesStalledAgent(@TempDir Path directory) throws Exception {
+        AgentSettings settings = writablePrimary(directory);
+        SystemdUnit unit = SystemdUnit.of(
+                Map.of("NOTIFY_SOCKET", directory.resolve("notify").toString()), 1, directory);
+        AtomicBoolean stall = new AtomicBoolean();
+        Semaphore release = new Semaphore(0);
+        // The agent's loop reports its status, so that is where it can be held.
+        AgentSupervisor supervisor = new AgentSupervisor(
+                new AgentSupervisor.Version(settings, ""),
+                unit,
+                status -> {
+                    if (stall.getAndSet(false)) {
+                        release.acquireUninterruptibly();
+                    }
+                },
+                "a",
+                NOW);
+        await(supervisor::isReady);
+        assertThat(server.write("before", 1_000)).isTrue();
+
+        Files.writeString(directory.resolve("epoch"), "1 1 7f 5e db-1");
+        stall.set(true);
+        await(release::hasQueuedThreads);
+        await(() -> {
+            supervisor.checkLiveness(100, 1_000);
+            return !supervisor.isReady();
+        });
+        MemoryEngine observer = new MemoryEngine(fleet, server);
+        await(() -> !observer.observe(TIMEOUT).writable());
+
+        release.release();
+        await(supervisor::isReady);
+        supervisor.setDesired(null);
+        assertThat(supervisor.stopResult().get()).isTrue();
+        supervisor.terminated().get();
+    }
+
+    private static void await(BooleanSupplier condition) {
+        long start = System.nanoTime();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime() - start).isLessThan(TIMEOUT.toNanos());
+            LockSupport.parkNanos(5_000_000);
+        }
+    }
+}

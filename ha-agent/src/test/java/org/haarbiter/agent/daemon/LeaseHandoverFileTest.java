@@ -1,0 +1,46 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class LeaseHandoverFileTest {
+    private static final long LEASE = 3_000_000_000L;
+
+    @TempDir
+    private Path directory = Path.of("");
+
+    @Test
+    void leaseIsConsumedOnceMinusElapsedTime() throws Exception {
+        LeaseHandoverFile lease = new LeaseHandoverFile(directory, () -> 7_000_000_000L);
+        assertThat(lease.consume(LEASE)).isEqualTo(Long.MIN_VALUE);
+        lease.write(LEASE);
+        LeaseHandoverFile next = new LeaseHandoverFile(directory, () -> 8_000_000_000L);
+        assertThat(next.consume(LEASE)).isEqualTo(LEASE - 1_000_000_000 - 10_000_000);
+        assertThat(next.consume(LEASE)).isEqualTo(Long.MIN_VALUE);
+    }
+
+    @Test
+    void usesSystemUptimeByDefault() throws Exception {
+        LeaseHandoverFile lease = new LeaseHandoverFile(directory);
+        lease.write(LEASE);
+        assertThat(lease.consume(LEASE)).isPositive().isLessThan(LEASE);
+    }
+
+    @Test
+    void expiredStaleOrCorruptFileGivesNoLease() throws Exception {
+        LeaseHandoverFile lease = new LeaseHandoverFile(directory);
+        lease.write(-1);
+        assertThat(lease.consume(LEASE)).isNegative();
+        lease.write(LEASE * 1_000);
+        assertThat(lease.consume(LEASE)).isZero();
+        Files.writeString(directory.resolve("permission-left"), "12");
+        assertThat(lease.consume(LEASE)).isNegative();
+        Files.writeString(directory.resolve("permission-left"), "");
+        assertThat(lease.consume(LEASE)).isZero();
+        assertThat(directory).isEmptyDirectory();
+    }
+}

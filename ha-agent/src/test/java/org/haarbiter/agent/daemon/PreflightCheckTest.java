@@ -1,0 +1,62 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.lang.reflect.Proxy;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.junit.jupiter.api.Test;
+
+class PreflightCheckTest {
+    private static final Problem INFO = Problem.info(ProblemCode.AGENT_RUNS_AS_ROOT, "Root.", "");
+    private static final Problem WARNING = Problem.warning(ProblemCode.MISSING_PRIVILEGES, "Denied.", "Grant it.");
+    private static final Problem CRITICAL = Problem.critical(ProblemCode.PORT_UNAVAILABLE, "Taken.", "");
+
+    @Test
+    void worstSeverityDeterminesExitCode() {
+        assertThat(PreflightCheck.exitCode(List.of())).isZero();
+        assertThat(PreflightCheck.exitCode(List.of(INFO))).isZero();
+        assertThat(PreflightCheck.exitCode(List.of(INFO, WARNING))).isEqualTo(8);
+        assertThat(PreflightCheck.exitCode(List.of(WARNING, CRITICAL, INFO))).isEqualTo(9);
+    }
+
+    @Test
+    void problemsAreListedWorstFirstWithTheirCodes() {
+        assertThat(PreflightCheck.report(List.of(INFO, CRITICAL, WARNING.withSubject("db-1"))))
+                .containsExactly(
+                        "CRITICAL  Taken. [PORT_UNAVAILABLE]",
+                        "WARNING   db-1: Denied. Grant it. [MISSING_PRIVILEGES]",
+                        "INFO      Root. [AGENT_RUNS_AS_ROOT]");
+    }
+
+    /** Engines check privileges in the background, so that result arrives some probes after the first. */
+    @Test
+    void earlyProblemDoesNotHideLaterProblem() {
+        Observation early = new Observation(
+                new ServerStatus(ServerState.RUNNING, "", "1", "1", "1", false),
+                ReplicationStatus.UNKNOWN,
+                AckStatus.UNKNOWN,
+                false,
+                List.of(INFO));
+        Observation late = early.withEligibility(Eligibility.UNKNOWN.withBlockers(List.of(WARNING)));
+        AtomicInteger probes = new AtomicInteger();
+        Engine engine = (Engine) Proxy.newProxyInstance(
+                Engine.class.getClassLoader(),
+                new Class<?>[] {Engine.class},
+                (proxy, method, arguments) -> probes.incrementAndGet() < 3 ? early : late);
+
+        PreflightCheck.Result result = PreflightCheck.checkServer(engine);
+
+        assertThat(result.problems()).containsExactly(WARNING, INFO);
+        assertThat(result.summary()).startsWith("NOT ");
+    }
+}

@@ -1,0 +1,132 @@
+package org.haarbiter.agent.engine.elasticsearch;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+
+/** A cluster of one node, which is this process: it answers what agents ask, and keeps the changes of aliases that they order. */
+final class FakeElasticsearchCluster implements AutoCloseable {
+    static final String ALIAS = "app-writes";
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** The number of documents of each index behind the alias. */
+    final Map<String, Integer> documents = new ConcurrentSkipListMap<>();
+
+    /** What {@code index.translog.durability} is where somebody has set it, by index. */
+    final Map<String, String> durability = new ConcurrentSkipListMap<>();
+
+    /** The bodies of the changes of aliases, oldest first. */
+    final List<String> aliasChanges = new CopyOnWriteArrayList<>();
+
+    /** Every request that changes something, as path and body, oldest first. */
+    final List<String> changes = new CopyOnWriteArrayList<>();
+
+    /** The alias's definition as JSON, by index; a closed alias without properties by default. */
+    final Map<String, String> aliases = new ConcurrentSkipListMap<>();
+
+    /** The {@code properties} of the mapping as JSON, by index; none by default. */
+    final Map<String, String> fields = new ConcurrentSkipListMap<>();
+
+    volatile String indexUuid = "first";
+    volatile String mismatch = "";
+    volatile int activePrimaries = 2;
+    volatile String incarnation = "first";
+    private final HttpServer server;
+
+    FakeElasticsearchCluster() throws IOException {
+        server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext("/", this::handle);
+        server.start();
+    }
+
+    HostPort address() {
+        return new HostPort("127.0.0.1", server.getAddress().getPort());
+    }
+
+    private void handle(HttpExchange exchange) throws IOException {
+        String body = new String(exchange.getRequestBody().readAllBytes(), StandardCharsets.UTF_8);
+        if (exchange.getRequestMethod().equals("PUT")
+                || exchange.getRequestURI().getPath().equals("/_aliases")) {
+            changes.add(exchange.getRequestURI().getPath() + " " + body);
+            JsonNode stored = JSON.readTree(body).path("persistent").path(ElasticsearchClusterState.MISMATCH);
+            mismatch = stored.isNull() ? "" : stored.asText(mismatch);
+            incarnation = JSON.readTree(body)
+                    .path("transient")
+                    .path(ElasticsearchClusterState.INCARNATION)
+                    .asText(incarnation);
+        }
+        byte[] response = responseBody(exchange.getRequestURI().getPath(), body).getBytes(StandardCharsets.UTF_8);
+        exchange.sendResponseHeaders(200, response.length);
+        exchange.getResponseBody().write(response);
+        exchange.close();
+    }
+
+    private String responseBody(String path, String body) {
+        if (path.equals("/_nodes/_local")) {
+            return "{\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"version\":\"8.19.0\",\"jvm\":{\"pid\":"
+                    + ProcessHandle.current().pid() + "}}}}";
+        }
+        if (path.startsWith("/_cluster/state/metadata/")) {
+            return "{\"metadata\":{\"indices\":" + jsonByIndex(documents, this::metadata) + "}}";
+        }
+        if (path.startsWith("/_cluster/state")) {
+            return "{\"cluster_uuid\":\"uuid\",\"master_node\":\"id-1\",\"nodes\":{\"id-1\":{\"name\":\"node-1\",\"ephemeral_id\":\"start-1\"}}}";
+        }
+        if (path.equals("/_cluster/settings")) {
+            return "{\"transient\":{\"" + ElasticsearchClusterState.INCARNATION + "\":\"" + incarnation
+                    + "\"},\"persistent\":{\"" + ElasticsearchClusterState.MISMATCH + "\":\"" + mismatch + "\"}}";
+        }
+        if (path.equals("/_cluster/health")) {
+            return "{\"status\":\"green\",\"active_primary_shards\":" + activePrimaries
+                    + ",\"unassigned_primary_shards\":0}";
+        }
+        if (path.startsWith("/_alias/")) {
+            return jsonByIndex(
+                    documents,
+                    index -> "{\"aliases\":{\"" + ALIAS + "\":"
+                            + aliases.getOrDefault(index, "{\"is_write_index\":false}") + "}}");
+        }
+        if (path.equals("/_aliases")) {
+            aliasChanges.add(body);
+            return "{\"acknowledged\":true}";
+        }
+        if (path.contains("/_settings/")) {
+            return jsonByIndex(
+                    durability,
+                    index -> "{\"settings\":{\"index.translog.durability\":\"" + durability.get(index) + "\"}}");
+        }
+        if (path.endsWith("/_count")) {
+            return "{\"count\":" + documents.get(path.split("/", -1)[1]) + "}";
+        }
+        return "{}";
+    }
+
+    private String metadata(String index) {
+        String properties = fields.getOrDefault(index, "{}");
+        return "{\"mapping_version\":" + properties.hashCode() + ",\"settings\":{\"index\":{\"uuid\":\"" + indexUuid
+                + "\"}},\"mappings\":{\"_doc\":{\"properties\":" + properties + "}}}";
+    }
+
+    private static String jsonByIndex(Map<String, ?> indices, Function<String, String> toJson) {
+        return indices.entrySet().stream()
+                .map(index -> "\"" + index.getKey() + "\":" + toJson.apply(index.getKey()))
+                .collect(Collectors.joining(",", "{", "}"));
+    }
+
+    @Override
+    public void close() {
+        server.stop(0);
+    }
+}

@@ -1,0 +1,60 @@
+package org.haarbiter.agent.process;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Test;
+
+class CpuActivityMonitorTest {
+    private static final int PROBE_TIMEOUT_MILLIS = 300;
+    private static final int BUSY_TIMEOUT_MILLIS = 10_000;
+    private static final long TIMEOUT_NANOS = 30_000_000_000L;
+
+    @Test
+    void busyProcessGetsLongerTimeout() throws IOException {
+        Process process = new ProcessBuilder("bash", "-c", "while :; do :; done").start();
+        try (ServerProcess busy = ServerProcess.of((int) process.pid())) {
+            CpuActivityMonitor monitor = new CpuActivityMonitor();
+            long startNanos = System.nanoTime();
+            monitor.onRequest(busy, startNanos);
+            long before = busy.cpuMillis();
+            while (busy.cpuMillis() < before + 100 && System.nanoTime() - startNanos < TIMEOUT_NANOS) {
+                LockSupport.parkNanos(5_000_000);
+            }
+            // Judged as if it had been silent for a second, of which it worked a tenth.
+            assertThat(monitor.timeoutMillis(
+                            busy, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000_000L))
+                    .isEqualTo(BUSY_TIMEOUT_MILLIS);
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    @Test
+    void stoppedProcessGetsBaseTimeout() throws IOException {
+        Process process = new ProcessBuilder("bash", "-c", "while :; do :; done").start();
+        try (ServerProcess stopped = ServerProcess.of((int) process.pid())) {
+            CpuActivityMonitor monitor = new CpuActivityMonitor();
+            long startNanos = System.nanoTime();
+            monitor.onRequest(stopped, startNanos);
+            new ProcessBuilder("kill", "-STOP", Long.toString(process.pid())).start();
+            while (!stopped.isStopped() && System.nanoTime() - startNanos < TIMEOUT_NANOS) {
+                LockSupport.parkNanos(1_000_000);
+            }
+            assertThat(monitor.timeoutMillis(
+                            stopped, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000))
+                    .isEqualTo(PROBE_TIMEOUT_MILLIS);
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    @Test
+    void parsesCpuPressure() {
+        assertThat(CpuActivityMonitor.parsePressure(
+                        "some avg10=90.89 avg60=92.09 avg300=86.75 total=1056210069\nfull avg10=0.00"))
+                .isEqualTo(90.89);
+        assertThat(CpuActivityMonitor.parsePressure("")).isZero();
+    }
+}

@@ -1,0 +1,469 @@
+package org.haarbiter.agent.scenario;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.haarbiter.agent.core.AgentCore;
+import org.haarbiter.agent.core.AgentTimeouts;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.core.Step;
+import org.haarbiter.agent.daemon.HealthChecks;
+import org.haarbiter.agent.engine.EngineCapabilities;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.scenario.ScenarioFile;
+import org.haarbiter.common.scenario.ScenarioLine;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Plays one transcript against one agent's core. Column 0 holds inputs and comments, what the core said is indented. Time is a
+ * number; each wait is cut at heartbeats and the core's deadlines. The verbs are in docs/development.md.
+ */
+final class AgentScenario {
+    private static final long START_WALL_MILLIS = 1_000_000_000_000L;
+    private static final long HEARTBEAT_NANOS = 100_000_000;
+    private static final long START_NANOS = 5_000_000_000L;
+    private static final String VERBS = "agent, look, beat, answer, wait, suspended, done, shown, failed, died,"
+            + " position, health, patience, permitted, remembered, marker, renewed, peer-asks, ask-peers, peer-answers, stop";
+
+    private static final MemberIdentity IDENTITY =
+            new MemberIdentity("shop", "db1", "north", ScenarioServer.address("db1"), new HostPort("db1", 7401), true);
+    private static final int STALE_MILLIS = 2_000;
+
+    private final ScenarioFile out = new ScenarioFile();
+    private final ScenarioServer server = new ScenarioServer();
+    private final List<Step> inProgress = new ArrayList<>();
+    private long nowNanos = START_NANOS;
+    private long suspendedMillis;
+    private long sequence;
+    private long round;
+    private long session = 7;
+    private long term = 1;
+    private long epoch = 1;
+    private @Nullable AgentCore core;
+    private String printedLease = "";
+
+    /** The transcript with its outputs derived anew. */
+    static String run(String file, String text) {
+        AgentScenario scenario = new AgentScenario();
+        return scenario.out.run(file, text, scenario::execute);
+    }
+
+    private void execute(ScenarioLine line) {
+        if (line.verb().equals("agent")) {
+            restartAgent(line);
+            return;
+        }
+        AgentCore agent = core == null
+                ? start(new AgentTimeouts(250, 50, 500, 30_000, 500, 2_000, 3_000, 10, 0), 0, Long.MIN_VALUE, "", true)
+                : core;
+        switch (line.verb()) {
+            case "look" -> probe(line, agent);
+            case "beat" -> {
+                line.requireAtMost(0);
+                sendHeartbeat(agent);
+            }
+            case "answer" -> deliverResponse(line, agent);
+            case "wait" -> {
+                line.requireAtMost(1);
+                advanceTime(agent, line.millis(line.argument(0, "time"), "a time"));
+            }
+            case "suspended" -> {
+                // The monotonic clock stands still while the machine does.
+                line.requireAtMost(1);
+                suspendedMillis += line.millis(line.argument(0, "time"), "a time");
+            }
+            case "done" -> {
+                line.requireAtMost(1);
+                agent.onStepFinished(takeStep(line), null, nowNanos);
+            }
+            case "shown" -> {
+                Step step = takeStep(line);
+                for (String arg : line.arguments().subList(1, line.arguments().size())) {
+                    String[] parts = line.pair(arg);
+                    server.set(line, parts[0], parts[1]);
+                }
+                agent.onStepFinished(step, server.current(), nowNanos, nowNanos);
+            }
+            case "position" -> {
+                line.requireAtMost(0);
+                MemberReport report = agent.report();
+                print("tells that it has received " + report.received() + ", and that commits wait for "
+                        + report.requiredAcks());
+            }
+            case "failed" -> {
+                String problem = line.argument(1, "problem").replace('_', ' ');
+                line.requireAtMost(2);
+                agent.onStepFinished(takeStep(line), problem, nowNanos);
+            }
+            case "died" -> {
+                String evidence = line.argument(0, "evidence").replace('_', ' ');
+                line.requireAtMost(1);
+                agent.onProcessExit(server.instance(), evidence);
+            }
+            case "remembered" -> {
+                line.requireAtMost(1);
+                agent.onEpochPersisted(line.number(line.argument(0, "epoch"), "an epoch"));
+            }
+            case "marker" -> {
+                line.requireAtMost(1);
+                agent.markPreviouslyAdopted(
+                        ScenarioServer.instance(line.number(line.argument(0, "process"), "a process number")));
+            }
+            case "renewed" -> {
+                line.requireAtMost(1);
+                agent.setLastRenewalBound(nowNanos - line.number(line.argument(0, "age"), "milliseconds") * 1_000_000L);
+            }
+            case "peer-asks" -> deliverPeerRequest(line, agent);
+            case "ask-peers" -> {
+                line.requireAtMost(0);
+                requestPeerLease(agent);
+            }
+            case "peer-answers" -> deliverPeerResponse(line, agent);
+            case "stop" -> {
+                line.requireAtMost(0);
+                stop(agent);
+                return;
+            }
+            case "health" -> {
+                line.requireAtMost(0);
+                printHealth(agent);
+            }
+            case "patience" -> {
+                line.requireAtMost(0);
+                print("a server that is slow to close is killed " + agent.graceNanos(nowNanos) / 1_000_000
+                        + " ms from now");
+            }
+            case "permitted" -> {
+                line.requireAtMost(1);
+                long leaseEpoch = line.number(line.argument(0, "epoch"), "an epoch");
+                print("may open writes under epoch " + leaseEpoch + ": "
+                        + (agent.hasLease(leaseEpoch, nowNanos) ? "yes" : "no"));
+            }
+            default -> throw line.error("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
+        }
+        runSteps(agent);
+    }
+
+    /** What load balancers would be told now, of what the loop has published in its last turn. */
+    private void printHealth(AgentCore agent) {
+        HealthChecks checks = new HealthChecks(
+                IDENTITY,
+                agent::health,
+                leaseEpoch -> agent.hasLease(leaseEpoch, nowNanos),
+                () -> nowNanos,
+                STALE_MILLIS);
+        for (String path : List.of("/primary", "/replica", "/read-only", "/health")) {
+            HealthChecks.Response response = checks.respond(path, path.equals("/read-only") ? "max-lag=1s" : null);
+            Object reason = Objects.requireNonNull(response.body().get("why"));
+            print(path + ": " + response.status() + (reason.equals("") ? "" : ": " + reason));
+        }
+    }
+
+    /** Starts an agent; a second one is a restart of the process, which forgets all but the epoch it kept on disk. */
+    private void restartAgent(ScenarioLine line) {
+        int slack = 250;
+        int retry = 500;
+        int confirmTimeout = 2_000;
+        int knownEpoch = 0;
+        int eviction = 0;
+        long leaseEnd = Long.MIN_VALUE;
+        String completeInstance = "";
+        boolean survivesRestart = true;
+        for (String arg : line.arguments()) {
+            String[] parts = line.pair(arg);
+            switch (parts[0]) {
+                case "session" -> session = line.number(parts[1], "a session");
+                case "known-epoch" -> knownEpoch = line.number(parts[1], "an epoch");
+                case "slack" -> slack = line.millis(parts[1], "the slack");
+                case "retry" -> retry = line.millis(parts[1], "the time between tries");
+                case "unanswered" -> confirmTimeout = line.millis(parts[1], "the unanswered time");
+                case "eviction" -> eviction = line.millis(parts[1], "the client eviction period");
+                case "held" -> leaseEnd = nowNanos + line.millis(parts[1], "the permission held") * 1_000_000L;
+                case "whole" ->
+                    completeInstance = parts[1].equals(AgentCore.LOST)
+                            ? AgentCore.LOST
+                            : ScenarioServer.instance(line.number(parts[1], "a process number"));
+                case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
+                default ->
+                    throw line.error(
+                            "unknown setting '" + parts[0]
+                                    + "' (known: session, known-epoch, slack, retry, unanswered, eviction, held, whole, history-survives)");
+            }
+        }
+        start(
+                new AgentTimeouts(slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction),
+                knownEpoch,
+                leaseEnd,
+                completeInstance,
+                survivesRestart);
+    }
+
+    private AgentCore start(
+            AgentTimeouts timeouts, long knownEpoch, long leaseEnd, String completeInstance, boolean survivesRestart) {
+        inProgress.clear();
+        sequence = 0;
+        printedLease = "";
+        AgentCore started = new AgentCore(
+                IDENTITY,
+                new EngineCapabilities("mariadb", PositionKind.MARIADB_GTID, survivesRestart),
+                timeouts,
+                session,
+                new EpochStamp(0, knownEpoch, 0, 0, ""),
+                leaseEnd,
+                completeInstance,
+                nowNanos);
+        core = started;
+        return started;
+    }
+
+    private void probe(ScenarioLine line, AgentCore agent) {
+        long startNanos = nowNanos;
+        long ageNanos = 0;
+        for (String arg : line.arguments()) {
+            String[] parts = line.pair(arg);
+            if (parts[0].equals("began")) {
+                // So many ms ago: what happened since may not show.
+                startNanos -= line.millis(parts[1], "how long ago the look began") * 1_000_000L;
+            } else if (parts[0].equals("late")) {
+                ageNanos = line.millis(parts[1], "how long before this look the server was asked") * 1_000_000L;
+            } else {
+                server.set(line, parts[0], parts[1]);
+            }
+        }
+        agent.onObservation(server.probe(ageNanos), startNanos);
+    }
+
+    private void sendHeartbeat(AgentCore agent) {
+        Heartbeat heartbeat = agent.heartbeat(nowNanos);
+        sequence = heartbeat.sequence();
+        MemberReport report = heartbeat.report();
+        print("heartbeat " + sequence + ": " + report.state().name().toLowerCase(Locale.ROOT)
+                + (report.detail().isEmpty() ? "" : " (" + report.detail() + ")")
+                + (report.writable() ? ", may be taking writes" : "")
+                + (report.receiving() ? ", receiving" : "")
+                + (report.writableEpoch() == 0 ? "" : ", open at epoch " + report.writableEpoch())
+                + (report.sealedEpoch() == 0 ? "" : ", sealed at epoch " + report.sealedEpoch())
+                + (report.fencedEpoch() == 0 ? "" : ", fenced at epoch " + report.fencedEpoch())
+                + (report.historyComplete() ? "" : ", history not complete")
+                + ", term " + report.acceptedTerm() + " epoch " + report.acceptedEpoch()
+                + (heartbeat.probedAfterSequence() == 0
+                        ? ""
+                        : ", looked after the answer to " + heartbeat.probedAfterSequence())
+                + (report.peerLeaseStatus().peerNames().isEmpty()
+                        ? ""
+                        : ", its peers are " + report.peerLeaseStatus().peerNames())
+                + (report.peerLeaseStatus().leaseGranted() ? ", keeps a promise" : "")
+                + (report.peerLeaseStatus().lastRequestMillis() < 0
+                        ? ""
+                        : ", asked " + report.peerLeaseStatus().lastRequestMillis() + " ms ago")
+                + (report.rebuilding() ? ", its data isn't whole" : "")
+                + (report.problems().isEmpty()
+                        ? ""
+                        : ", problems: "
+                                + report.problems().stream()
+                                        .map(Problem::toString)
+                                        .collect(Collectors.joining("; "))));
+    }
+
+    private void deliverResponse(ScenarioLine line, AgentCore agent) {
+        TargetRole role = line.oneOf(TargetRole.class, line.argument(0, "role"), "role");
+        HostPort source = null;
+        String targetPosition = "";
+        long lease = role == TargetRole.PRIMARY ? 3_000 : 0;
+        int requiredAcks = 0;
+        boolean sendsAcks = false;
+        String position = "";
+        String[] peers = {};
+        boolean peerLease = true;
+        long toSequence = sequence;
+        long toSession = session;
+        for (String arg : line.arguments().subList(1, line.arguments().size())) {
+            String[] parts = line.pair(arg);
+            switch (parts[0]) {
+                case "term" -> term = line.number(parts[1], "a term");
+                case "epoch" -> epoch = line.number(parts[1], "an epoch");
+                case "source" -> source = ScenarioServer.address(parts[1]);
+                case "up-to" -> targetPosition = parts[1];
+                case "lease" -> lease = line.millis(parts[1], "the lease");
+                case "acknowledgers" -> requiredAcks = line.number(parts[1], "a number of acknowledgers");
+                case "acknowledges" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
+                case "position" -> position = parts[1];
+                case "peers" -> peers = parts[1].split(",");
+                case "hold" -> peerLease = line.yesOrNo(parts[1], parts[0]);
+                case "to" -> toSequence = line.number(parts[1], "a heartbeat");
+                case "session" -> toSession = line.number(parts[1], "a session");
+                default ->
+                    throw line.error("unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
+                            + " acknowledgers, acknowledges, position, peers, hold, to, session)");
+            }
+        }
+        if (role == TargetRole.REPLICA && source == null) {
+            throw line.error("a replica needs source=MEMBER");
+        }
+        Goal goal = new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                targetPosition,
+                lease,
+                requiredAcks,
+                sendsAcks,
+                position,
+                peerList(peers, peerLease),
+                "the leader says so");
+        agent.onResponse(new HeartbeatResponse(toSession, toSequence, goal), nowNanos);
+    }
+
+    private void stop(AgentCore agent) {
+        Step.Fence fence = agent.fenceBeforeStop(nowNanos);
+        long leaseEnd = agent.leaseEndNanos();
+        if (fence != null) {
+            print("before it stops: " + describe(fence));
+        } else {
+            print("stops, and leaves the server as it is"
+                    + (leaseEnd == Long.MIN_VALUE
+                            ? ""
+                            : " by a permission of " + (leaseEnd - nowNanos) / 1_000_000 + " ms more"));
+        }
+    }
+
+    private static PeerList peerList(String[] names, boolean peerLease) {
+        return new PeerList(
+                Arrays.stream(names)
+                        .map(name -> new Peer(name, new HostPort(name, 7401)))
+                        .toList(),
+                names.length > 0 && peerLease);
+    }
+
+    private void deliverPeerRequest(ScenarioLine line, AgentCore agent) {
+        String member = line.argument(0, "member");
+        int requestEpoch = line.number(line.argument(1, "epoch"), "an epoch");
+        boolean writable = true;
+        int lease = 3_000;
+        for (String arg : line.arguments().subList(2, line.arguments().size())) {
+            String[] parts = line.pair(arg);
+            switch (parts[0]) {
+                case "open" -> writable = line.yesOrNo(parts[1], parts[0]);
+                case "lease" -> lease = line.millis(parts[1], "the lease");
+                default -> throw line.error("unknown setting '" + parts[0] + "' (known: open, lease)");
+            }
+        }
+        PeerLeaseResponse response = agent.onPeerRequest(
+                new PeerLeaseRequest("shop", member, 9, 1, requestEpoch, writable, lease), host -> true, nowNanos);
+        print("answers " + member + ": " + (response.granted() ? "go on" : "no, " + response.reason()));
+    }
+
+    private void requestPeerLease(AgentCore agent) {
+        PeerLeaseRequest request = agent.peerRequest(nowNanos);
+        if (request == null) {
+            print("asks nobody");
+            return;
+        }
+        round = request.round();
+        print("asks its peers, round " + round + ", for " + request.leaseMillis() + " ms at epoch " + request.epoch()
+                + (request.writable() ? "" : ", in order to open"));
+    }
+
+    private void deliverPeerResponse(ScenarioLine line, AgentCore agent) {
+        String member = line.argument(0, "member");
+        long knownEpoch = epoch;
+        long responseRound = round;
+        String rejection = "";
+        for (String arg : line.arguments().subList(1, line.arguments().size())) {
+            String[] parts = line.pair(arg);
+            switch (parts[0]) {
+                case "epoch" -> knownEpoch = line.number(parts[1], "an epoch");
+                case "round" -> responseRound = line.number(parts[1], "a round");
+                case "refuses" -> rejection = parts[1].replace('_', ' ');
+                default -> throw line.error("unknown setting '" + parts[0] + "' (known: epoch, round, refuses)");
+            }
+        }
+        agent.onPeerResponse(
+                new PeerLeaseResponse(member, session, responseRound, knownEpoch, rejection.isEmpty(), rejection));
+    }
+
+    /** The core is woken by each heartbeat's time and by its own deadlines, as in the agent's loop. */
+    private void advanceTime(AgentCore agent, long millis) {
+        long end = nowNanos + millis * 1_000_000;
+        while (nowNanos < end) {
+            long nextHeartbeat = nowNanos - nowNanos % HEARTBEAT_NANOS + HEARTBEAT_NANOS;
+            nowNanos = Math.min(end, Math.min(nextHeartbeat, agent.deadlineNanos(nowNanos)));
+            runSteps(agent);
+        }
+    }
+
+    private void runSteps(AgentCore agent) {
+        long wallMillis = START_WALL_MILLIS + (nowNanos - START_NANOS) / 1_000_000 + suspendedMillis;
+        for (Step step = agent.nextStep(nowNanos, wallMillis);
+                step != null;
+                step = agent.nextStep(nowNanos, wallMillis)) {
+            inProgress.add(step);
+            print("engine: " + describe(step));
+        }
+        Goal goal = agent.goal();
+        String leaseText = goal != null && agent.hasLease(goal.epoch(), nowNanos)
+                ? "has the permission to write at epoch " + goal.epoch()
+                : "";
+        if (!leaseText.equals(printedLease)) {
+            print(leaseText.isEmpty() ? "has no permission to write any more" : leaseText);
+            printedLease = leaseText;
+        }
+    }
+
+    private Step takeStep(ScenarioLine line) {
+        String kind = line.argument(0, "step");
+        for (Step step : inProgress) {
+            if (ScenarioFile.kind(step.getClass()).equals(kind)) {
+                inProgress.remove(step);
+                return step;
+            }
+        }
+        throw line.error("no '" + kind + "' is under way (under way: "
+                + inProgress.stream().map(s -> ScenarioFile.kind(s.getClass())).toList() + ")");
+    }
+
+    private static String describe(Step step) {
+        String text = ScenarioFile.kind(step.getClass()) + " at epoch " + step.epoch();
+        if (step instanceof Step.Fence fence) {
+            return text + " (" + fence.reason() + ")";
+        }
+        if (step instanceof Step.Promote promote) {
+            return text
+                    + (promote.request().targetPosition().isEmpty()
+                            ? ""
+                            : " up to " + promote.request().targetPosition())
+                    + ", commits wait for " + promote.request().requiredAcks();
+        }
+        if (step instanceof Step.Follow follow) {
+            return text + " " + follow.request().source().host()
+                    + (follow.request().sendsAcks() ? " and acknowledge" : "");
+        }
+        if (step instanceof Step.Rebuild rebuild) {
+            return text + " from " + rebuild.donor().host();
+        }
+        if (step instanceof Step.SetRequiredAcks setAcks) {
+            return text + ": " + setAcks.requiredAcks();
+        }
+        return text;
+    }
+
+    private void print(String text) {
+        out.print((nowNanos - START_NANOS) / 1_000_000, text);
+    }
+}

@@ -1,0 +1,126 @@
+package org.haarbiter.agent.scenario;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.TreeMap;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.scenario.ScenarioLine;
+import org.jspecify.annotations.Nullable;
+
+/** What the engine sees of the scripted server. A setting stays until another line changes it. */
+final class ScenarioServer {
+    private static final String SETTINGS = "state, detail, instance, writable, source, receiving, applying, received,"
+            + " applied, attached, required, elected, lag, lost, drops, began, late, answers, whole, reached, readers";
+
+    private ServerState state = ServerState.RUNNING;
+    private String detail = "";
+    private int process = 1;
+    private boolean reachable = true;
+    private boolean rejectsReads;
+    private boolean writable;
+    private @Nullable HostPort source;
+    private boolean receiving;
+    private int lostMillis = -1;
+    private boolean dropsUnappliedOnRestart;
+    private boolean applying = true;
+    private String received = "0-1-100";
+    private String applied = "";
+    private int syncReplicas;
+    private int requiredAcks;
+    private boolean sendsAcks;
+    private long lagMillis;
+    private boolean rebuilding;
+    private @Nullable ClusterNode node;
+    private boolean responds = true;
+    private boolean fullResponse = true;
+    private @Nullable Observation lastResponse;
+
+    String instance() {
+        return instance(process);
+    }
+
+    static String instance(int process) {
+        return "process-" + process;
+    }
+
+    void set(ScenarioLine line, String setting, String value) {
+        switch (setting) {
+            case "state" -> {
+                state = line.oneOf(ServerState.class, value, setting);
+                detail = "";
+            }
+            case "detail" -> detail = value.replace('_', ' ');
+            case "answers" -> responds = line.yesOrNo(value, setting);
+            case "whole" -> fullResponse = line.yesOrNo(value, setting);
+            case "reached" -> reachable = line.yesOrNo(value, setting);
+            case "instance" -> process = line.number(value, "a process number");
+            case "readers" -> rejectsReads = !line.yesOrNo(value, setting);
+            case "writable" -> writable = line.yesOrNo(value, setting);
+            case "source" -> {
+                source = value.equals("none") ? null : address(value);
+                receiving = source != null;
+            }
+            case "receiving" -> receiving = line.yesOrNo(value, setting);
+            case "applying" -> applying = line.yesOrNo(value, setting);
+            case "received" -> received = value;
+            case "applied" -> applied = value;
+            case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
+            case "attached" -> syncReplicas = line.number(value, "a number of acknowledgers");
+            case "acknowledging" -> sendsAcks = line.yesOrNo(value, setting);
+            case "elected" ->
+                node = new ClusterNode(
+                        "n1", line.number(value, "a term; 0 for another node"), "c", new TreeMap<>(), List.of());
+            case "lag" -> lagMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
+            case "lost" -> lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
+            case "drops" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
+            case "required" -> requiredAcks = line.number(value, "a number of acknowledgers");
+            default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
+        }
+    }
+
+    static HostPort address(String member) {
+        return new HostPort(member, 3306);
+    }
+
+    Observation probe(long ageNanos) {
+        if (!reachable) {
+            return Observation.ofState(ServerState.UNKNOWN, detail, "");
+        }
+        if (!responds && lastResponse != null) {
+            return lastResponse.withState(state, detail, -1);
+        }
+        lastResponse = current().withAge(ageNanos);
+        return lastResponse;
+    }
+
+    Observation current() {
+        return new Observation(
+                new ServerStatus(state, detail, instance(), "server-of-db1", "1", writable),
+                new ReplicationStatus(
+                        source,
+                        receiving,
+                        applying,
+                        received,
+                        applied.isEmpty() ? received : applied,
+                        lagMillis,
+                        receiving ? 0 : -1),
+                new AckStatus(syncReplicas, requiredAcks, -1),
+                sendsAcks,
+                List.of(),
+                rebuilding,
+                Observation.DEFAULT_PRIORITY,
+                node,
+                new Eligibility(List.of(), Collections.emptySortedMap(), "", lostMillis, false)
+                        .withRejectsReads(rejectsReads),
+                fullResponse && (state == ServerState.RUNNING || state == ServerState.REFUSING),
+                dropsUnappliedOnRestart,
+                0);
+    }
+}

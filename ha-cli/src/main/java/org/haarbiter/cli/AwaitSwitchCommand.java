@@ -1,0 +1,169 @@
+package org.haarbiter.cli;
+
+import java.util.Optional;
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.SwitchView;
+import picocli.CommandLine.Option;
+
+/** A manual act that begins a switch of some group, and may wait for its end. */
+abstract class AwaitSwitchCommand extends MutatingCommand {
+    private static final long POLL_MILLIS = 100;
+
+    @Option(
+            names = "--wait",
+            negatable = true,
+            defaultValue = "true",
+            fallbackValue = "true",
+            description = "Wait until the switch is complete and DNS shows it (the default).")
+    private boolean wait;
+
+    @Option(
+            names = "--wait-limit",
+            paramLabel = "SECONDS",
+            defaultValue = "30",
+            description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
+    private int waitTimeoutSeconds;
+
+    /**
+     * Begins the switch and follows it.
+     *
+     * @param member the member that is meant; empty where the arbiter shall choose
+     * @param command the act to send
+     * @param isExpectedPrimary tests whether the new primary is the right one; it gets the old primary and the new one
+     */
+    final int runSwitch(
+            AdminClient client,
+            String group,
+            String member,
+            AdminCommand command,
+            BiPredicate<String, String> isExpectedPrimary)
+            throws CliException {
+        if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 3_600) {
+            throw new CliException(
+                    ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 3600 seconds)");
+        }
+        GroupView before = fetchGroup(client, group);
+        Optional<MemberView> target =
+                before.members().stream().filter(m -> m.name().equals(member)).findFirst();
+        if (target.isEmpty() && !member.isEmpty()) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "no member '" + member + "' in group '" + group + "' (known: "
+                            + String.join(
+                                    ", ",
+                                    before.members().stream()
+                                            .map(MemberView::name)
+                                            .toList()) + ")");
+        }
+        CommandResult result = send(client, command);
+        return wait
+                ? awaitCompletion(
+                        client, group, result.epoch(), primary -> isExpectedPrimary.test(before.primary(), primary))
+                : ExitCode.OK;
+    }
+
+    final boolean shouldWait() {
+        return wait;
+    }
+
+    final int waitTimeoutSeconds() {
+        return waitTimeoutSeconds;
+    }
+
+    static final GroupView fetchGroup(AdminClient client, String group) throws CliException {
+        return client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class);
+    }
+
+    private int awaitCompletion(AdminClient client, String group, long epoch, Predicate<String> isExpectedPrimary)
+            throws CliException {
+        long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
+        GroupView view = fetchGroup(client, group);
+        while (!isComplete(view, epoch)) {
+            if (System.nanoTime() - deadline >= 0) {
+                boolean promoted = view.epoch() >= epoch && view.phase().equals("steady");
+                throw new CliException(
+                        ExitCode.INCOMPLETE,
+                        promoted
+                                ? view.primary() + " takes writes, but DNS doesn't show it everywhere yet: "
+                                        + view.names().detail() + " (hactl group show " + group + ")"
+                                : "accepted, but not complete after " + waitTimeoutSeconds + " s: "
+                                        + (view.stage().phaseDetail().isEmpty()
+                                                ? view.phase()
+                                                : view.stage().phaseDetail())
+                                        + " (hactl why "
+                                        + group + ")");
+            }
+            sleep(POLL_MILLIS, "the switch goes on (hactl why " + group + ")");
+            view = fetchGroup(client, group);
+        }
+        if (view.epoch() < epoch) {
+            throw new CliException(ExitCode.REJECTED, fetchAbortReason(client, group));
+        }
+        SwitchView switchView = fetchSwitch(client, group, view.epoch());
+        OutageView outage = switchView == null ? null : switchView.times().outage();
+        String outageSummary = outage == null || outage.totalMillis() == null ? "" : OutageFormat.summary(outage);
+        if (!isExpectedPrimary.test(view.primary())) {
+            throw new CliException(
+                    ExitCode.REJECTED,
+                    "the switch ended otherwise: " + view.primary() + " is the primary"
+                            + (outageSummary.isEmpty() ? "" : " after " + outageSummary)
+                            + (switchView == null || switchView.events().isEmpty()
+                                    ? ""
+                                    : ": " + abortMessage(switchView))
+                            + " (hactl log " + group
+                            + " --switch " + view.epoch() + ")");
+        }
+        if (!hactl().isMachineOutput()) {
+            if (!outageSummary.isEmpty()) {
+                out().println(outageSummary);
+            }
+            out().println(view.primary() + " takes writes under epoch " + view.epoch()
+                    + (view.names().state().equals("served") ? "; every DNS server shows it" : ""));
+            if (switchView != null && !switchView.safety().proof().isEmpty()) {
+                out().println(switchView.safety().proof());
+            }
+        }
+        return ExitCode.OK;
+    }
+
+    private static String abortMessage(SwitchView switchView) {
+        return switchView.events().stream()
+                .filter(e -> e.kind().equals("switch-abandoned"))
+                .map(EventView::text)
+                .reduce((earlier, last) -> last)
+                .orElse(switchView.outcome());
+    }
+
+    private static String fetchAbortReason(AdminClient client, String group) throws CliException {
+        return client
+                .read(client.get("/v1/log?limit=20&group=" + urlEncode(group)), AuditLogView.class)
+                .events()
+                .stream()
+                .filter(e -> e.kind().equals("preparation-ended") || e.kind().equals("drill-ended"))
+                .map(EventView::text)
+                .findFirst()
+                .orElse("given up before it began (hactl log " + group + ")");
+    }
+
+    private static boolean isComplete(GroupView view, long epoch) {
+        // One that was given up while it was prepared has left the epoch as it was.
+        return view.epoch() >= epoch - 1
+                && view.phase().equals("steady")
+                && !view.names().state().equals("pending");
+    }
+
+    private static @org.jspecify.annotations.Nullable SwitchView fetchSwitch(
+            AdminClient client, String group, long epoch) throws CliException {
+        AuditLogView log = client.read(
+                client.get("/v1/log?limit=1&group=" + urlEncode(group) + "&epoch=" + epoch), AuditLogView.class);
+        return log.switches().isEmpty() ? null : log.switches().get(0);
+    }
+}

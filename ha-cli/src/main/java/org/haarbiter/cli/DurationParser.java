@@ -1,0 +1,32 @@
+package org.haarbiter.cli;
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Durations as people give them. */
+final class DurationParser {
+    private static final Pattern DURATION = Pattern.compile("([0-9]{1,9})([smhd])");
+
+    private DurationParser() {}
+
+    /**
+     * Parses a duration into milliseconds.
+     *
+     * @param option the option that the value was given for
+     */
+    static long parseMillis(String option, String duration) throws CliException {
+        Matcher matcher = DURATION.matcher(duration);
+        if (!matcher.matches()) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    option + ": '" + duration + "' (must be a number and s, m, h or d, such as 90s or 12h)");
+        }
+        long unitMillis = switch (matcher.group(2)) {
+            case "s" -> 1_000;
+            case "m" -> 60_000;
+            case "h" -> 3_600_000;
+            default -> 86_400_000;
+        };
+        return Long.parseLong(matcher.group(1)) * unitMillis;
+    }
+}

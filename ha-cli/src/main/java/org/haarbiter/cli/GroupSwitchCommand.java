@@ -1,0 +1,22 @@
+package org.haarbiter.cli;
+
+import java.util.function.BiPredicate;
+import org.haarbiter.common.api.AdminCommand;
+import picocli.CommandLine.Parameters;
+
+/** A manual act that begins a switch of the group that is named first. */
+abstract class GroupSwitchCommand extends AwaitSwitchCommand {
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
+    private String group = "";
+
+    final String group() {
+        return group;
+    }
+
+    /** Calls {@link AwaitSwitchCommand#runSwitch} for this command's group. */
+    final int runSwitch(
+            AdminClient client, String member, AdminCommand command, BiPredicate<String, String> isExpectedPrimary)
+            throws CliException {
+        return runSwitch(client, group, member, command, isExpectedPrimary);
+    }
+}

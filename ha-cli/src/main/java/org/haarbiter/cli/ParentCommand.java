@@ -1,0 +1,31 @@
+package org.haarbiter.cli;
+
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** A command that only holds subcommands. Without a subcommand it asks for one. */
+abstract class ParentCommand implements Runnable {
+    private final String usageHint;
+
+    @Spec
+    private @Nullable CommandSpec spec;
+
+    /**
+     * Creates the command.
+     *
+     * @param usageHint the text that asks for a subcommand, and lists all choices
+     */
+    ParentCommand(String usageHint) {
+        this.usageHint = usageHint;
+    }
+
+    @Override
+    public void run() {
+        CommandSpec commandSpec = spec;
+        if (commandSpec != null) {
+            throw new ParameterException(commandSpec.commandLine(), usageHint);
+        }
+    }
+}

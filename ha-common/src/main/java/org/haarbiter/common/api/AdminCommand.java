@@ -1,0 +1,251 @@
+package org.haarbiter.common.api;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A manual act, as {@code POST /v1/commands} takes it; {@link AdminCommandBinder} reads and writes its JSON. Unless stated otherwise, an
+ * operator may ask for it, a group is a database group, and a member is one of its servers.
+ */
+public sealed interface AdminCommand {
+    /** The requester, {@code user@host}. */
+    String by();
+
+    /** The reason for the act; never blank. */
+    String reason();
+
+    /** The acts that only an admin may ask for. */
+    sealed interface AdminOnly extends AdminCommand {}
+
+    /**
+     * Make a member the primary.
+     *
+     * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record Promote(String group, String member, boolean acceptDataLoss, long onEpoch, String by, String reason)
+            implements AdminCommand {}
+
+    /**
+     * Move the primary of a healthy group.
+     *
+     * @param member the member that takes over; null for the best candidate
+     * @param onEpoch refuse the switch unless the group is at this epoch; 0 for any
+     * @param atWallMillis the time of the switch; 0 for now
+     */
+    record Switchover(String group, @Nullable String member, long onEpoch, long atWallMillis, String by, String reason)
+            implements AdminCommand {}
+
+    /** Cancel the scheduled switch. */
+    record CancelSwitchover(String group, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Replace the primary now, as if it were lost.
+     *
+     * @param member the member that takes over; null for the best candidate
+     * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
+     * @param onEpoch refuse the failover unless the group is at this epoch; 0 for any
+     */
+    record Failover(
+            String group, @Nullable String member, boolean acceptDataLoss, long onEpoch, String by, String reason)
+            implements AdminCommand {}
+
+    /** Let another member take over from this member. */
+    record Demote(String group, String member, String by, String reason) implements AdminCommand {}
+
+    /** Prove that the group can switch, by a planned switch. */
+    record Drill(String group, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Prove that the group can switch, by killing the primary's server.
+     *
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record DrillKill(String group, long onEpoch, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Take a replica out of service.
+     *
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record Fence(String group, String member, long onEpoch, String by, String reason) implements AdminCommand {}
+
+    /** Put a fenced replica back into service. */
+    record Unfence(String group, String member, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Replace a member's data by a copy.
+     *
+     * @param donor the member to copy from; null for the best
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record Rebuild(String group, String member, @Nullable String donor, long onEpoch, String by, String reason)
+            implements AdminCommand {}
+
+    /** Acknowledge the failovers of a group. */
+    record Ack(String group, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Write the reason into the switch log, and change nothing.
+     *
+     * @param epoch the switch that the note is about; 0 for the newest
+     */
+    record Note(String group, long epoch, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Stop everything automatic: for a group, a data centre, or the whole fleet where neither is given.
+     *
+     * @param forMillis the longest duration of the pause; 0 until somebody ends it
+     */
+    record Pause(@Nullable String group, @Nullable SiteSpec site, long forMillis, String by, String reason)
+            implements AdminCommand {}
+
+    /** End the pause of a group, a data centre, or the whole fleet. */
+    record Resume(@Nullable String group, @Nullable SiteSpec site, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Begin a downtime, to work on a replica.
+     *
+     * @param forMillis the longest duration of the downtime
+     */
+    record StartDowntime(String group, String member, long forMillis, String by, String reason)
+            implements AdminCommand {}
+
+    /** End a replica's downtime. */
+    record EndDowntime(String group, String member, String by, String reason) implements AdminCommand {}
+
+    /** Move the primaries of a data centre elsewhere. */
+    record Evacuate(SiteSpec site, String by, String reason) implements AdminCommand {}
+
+    /** Stop an evacuation or a return: move no further group. */
+    record StopEvacuation(SiteSpec site, String by, String reason) implements AdminCommand {}
+
+    /** Move the primaries back to an evacuated data centre. */
+    record Return(SiteSpec site, String by, String reason) implements AdminCommand {}
+
+    /** End an evacuation, and leave the primaries where they are. */
+    record EndEvacuation(SiteSpec site, String by, String reason) implements AdminCommand {}
+
+    /**
+     * Read all DNS records back and write what differs.
+     *
+     * @param group null for all groups
+     */
+    record RepairDns(@Nullable String group, String by, String reason) implements AdminCommand {}
+
+    /** An act on one endpoint, which is the {@code member} of a group of endpoints. */
+    sealed interface EndpointScoped extends AdminCommand {
+        /** The group of endpoints. */
+        String group();
+
+        /** The endpoint. */
+        String member();
+    }
+
+    /** Send no clients to an endpoint. */
+    record DrainEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+
+    /** End the draining of an endpoint. */
+    record UndrainEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+
+    /** Leave an endpoint in or out, as it is now, whatever the checks find. */
+    record HoldEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+
+    /** Take an endpoint in, and leave it in. */
+    record HoldEndpointIn(String group, String member, String by, String reason) implements EndpointScoped {}
+
+    /** Take an endpoint out, and leave it out. */
+    record HoldEndpointOut(String group, String member, String by, String reason) implements EndpointScoped {}
+
+    /** End any of the three kinds of hold on an endpoint. */
+    record ReleaseEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+
+    /** Change a group's policy. */
+    record SetPolicy(String group, PolicyPatch policy, String by, String reason) implements AdminOnly {}
+
+    /**
+     * Announce a group whose agents are still to report.
+     *
+     * @param policy the differences from the default policy of such groups; null for none
+     */
+    record ExpectGroup(
+            String group,
+            GroupRegistration expected,
+            @Nullable PolicyPatch policy,
+            String by,
+            String reason) implements AdminOnly {}
+
+    /** Forget a group that is gone for good, or expect it no more. */
+    record ForgetGroup(String group, String by, String reason) implements AdminOnly {}
+
+    /**
+     * The first step of a group's move to this cluster: neither adopt it nor answer its agents.
+     *
+     * @param from the cluster that has it
+     * @param epoch its epoch there
+     */
+    record ReserveGroup(String group, String from, long epoch, String by, String reason) implements AdminOnly {}
+
+    /**
+     * The second step of a group's move, in the cluster that has it: give it up, and leave its DNS names as they are.
+     *
+     * @param to the cluster that is to take it over
+     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     */
+    record ReleaseGroup(String group, String to, long onEpoch, String by, String reason) implements AdminOnly {}
+
+    /**
+     * The last step of a group's move to this cluster. The sender vouches that the other cluster has released it.
+     *
+     * @param anyway go on even if the group can't be adopted at once
+     */
+    record TakeOverGroup(String group, boolean anyway, String by, String reason) implements AdminOnly {}
+
+    /** Forget a replica that is gone for good. */
+    record RemoveMember(String group, String member, String by, String reason) implements AdminOnly {}
+
+    /**
+     * Record new addresses of a group's members, all or none. Rejected unless each old address is in the log and each new one is reported.
+     *
+     * @param changes at least one, and at most one for each member
+     */
+    record ConfirmAddresses(String group, List<AddressChange> changes, String by, String reason) implements AdminOnly {
+        /** Copies the list. */
+        public ConfirmAddresses {
+            changes = List.copyOf(changes);
+        }
+    }
+
+    /** Set a traffic class. */
+    record SetClass(String group, TrafficClassSpec trafficClass, String by, String reason) implements AdminOnly {}
+
+    /** Remove the traffic class of this name. */
+    record RemoveClass(String group, TrafficClassSpec trafficClass, String by, String reason) implements AdminOnly {}
+
+    /** Set the DNS records of a name and type. */
+    record SetRecords(DnsRecordSpec records, String by, String reason) implements AdminOnly {}
+
+    /** Remove the DNS records of a name and type. */
+    record RemoveRecords(DnsRecordSpec records, String by, String reason) implements AdminOnly {}
+
+    /** Set a group of endpoints. */
+    record SetEndpoints(String group, EndpointGroupSpec endpoints, String by, String reason) implements AdminOnly {}
+
+    /** Remove a group of endpoints. */
+    record RemoveEndpoints(String group, String by, String reason) implements AdminOnly {}
+
+    /** An act on one master, whose Raft address is the {@code member}. */
+    sealed interface MasterScoped extends AdminOnly {
+        /** The master's Raft address, {@code HOST:PORT}. */
+        String member();
+    }
+
+    /** Let a master join the quorum. */
+    record AddMaster(String member, String by, String reason) implements MasterScoped {}
+
+    /** Let a master leave the quorum. */
+    record RemoveMaster(String member, String by, String reason) implements MasterScoped {}
+
+    /** Let this master lead. */
+    record TransferLeader(String member, String by, String reason) implements MasterScoped {}
+}

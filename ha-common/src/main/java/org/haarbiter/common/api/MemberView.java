@@ -1,0 +1,110 @@
+package org.haarbiter.common.api;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import java.util.List;
+import org.haarbiter.common.model.Problem;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One member of a group: its state in the log, its agent's last report, and its goal.
+ *
+ * @param name the member
+ * @param place the member's server, and where it is
+ * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator), {@code away} (kept fenced
+ *     until its history is known to be part of the primary's) or {@code none} (not part of the group yet)
+ * @param state {@code running}, {@code starting}, {@code refusing}, {@code hung}, {@code dead}, {@code unknown}, or {@code silent}
+ *     where nothing was heard lately or ever
+ * @param healthy true if the member is heard, runs, and does what its role asks
+ * @param detail the agent's evidence for the state; empty while all is well
+ * @param writes whether the member takes writes, and on what terms
+ * @param replication the source that the member follows, and the data that it holds
+ * @param agent the member's agent
+ * @param problems worst first
+ */
+public record MemberView(
+        String name,
+        @JsonUnwrapped Location place,
+        String role,
+        String state,
+        boolean healthy,
+        String detail,
+        @JsonUnwrapped Writes writes,
+        @JsonUnwrapped Replication replication,
+        @JsonUnwrapped Agent agent,
+        List<Problem> problems) {
+    /** Copies the list. */
+    public MemberView {
+        problems = List.copyOf(problems);
+    }
+
+    /**
+     * The member's server, and where it is.
+     *
+     * @param site the data centre
+     * @param address where clients and replicas reach the member
+     * @param version the server's version; empty while unknown
+     */
+    public record Location(String site, String address, String version) implements Inline {}
+
+    /**
+     * The source that the member follows, and the data that it holds.
+     *
+     * @param source the server that the member is configured to follow; empty for none
+     * @param receiving the member's input from the source is connected and running
+     * @param applying what was received is being applied without error
+     * @param received everything the member holds, in the engine's own form
+     * @param applied everything the member has applied
+     * @param transactionsBehind how many of the primary's transactions (or bytes: see {@link GroupView#unit}) the member hasn't
+     *     received, as last heard of both; -1 where that can't be counted
+     * @param transactionsToApply how many received transactions the member hasn't applied: a promotion waits for them; -1 where that
+     *     isn't known
+     * @param lagMillis the member's lag; -1 where unknown
+     */
+    public record Replication(
+            String source,
+            boolean receiving,
+            boolean applying,
+            String received,
+            String applied,
+            long transactionsBehind,
+            long transactionsToApply,
+            long lagMillis)
+            implements Inline {}
+
+    /**
+     * Whether the member takes writes, and on what terms.
+     *
+     * @param writable a client's write would be accepted, when last heard
+     * @param sealedEpoch the epoch since which the member is cut off from its source; 0 if it isn't
+     * @param fencedEpoch the epoch since which the member refuses clients' writes; 0 if it doesn't
+     * @param openEpoch the epoch under which the member takes writes; 0 if it doesn't
+     * @param leaseEndsMillis when the newest lease that the member can have has surely run out; 0 if it has none or the lease has run
+     *     out, -1 if the answering master doesn't lead
+     * @param acknowledgers replicas that acknowledge the member's commits now; -1 where unknown
+     * @param acknowledgersRequired how many acknowledgements the member's commits wait for
+     */
+    public record Writes(
+            boolean writable,
+            long sealedEpoch,
+            long fencedEpoch,
+            long openEpoch,
+            long leaseEndsMillis,
+            int acknowledgers,
+            int acknowledgersRequired)
+            implements Inline {}
+
+    /**
+     * The member's agent.
+     *
+     * @param heardMillisAgo how long ago the member's agent was last heard; -1 for never
+     * @param electable settings allow the member's automatic promotion
+     * @param guard what a service manager does when the member's agent dies or stands still, as a sentence; empty while nothing was
+     *     heard
+     * @param goal the leader's goal for the member; null if the member was never heard
+     */
+    public record Agent(
+            long heardMillisAgo,
+            boolean electable,
+            String guard,
+            @Nullable GoalView goal) implements Inline {}
+}

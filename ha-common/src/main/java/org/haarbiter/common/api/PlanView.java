@@ -1,0 +1,77 @@
+package org.haarbiter.common.api;
+
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import java.util.List;
+
+/**
+ * The plan of a switch: what it would do to a group now. Nothing is carried out. {@code GET /v1/groups/NAME/plan}.
+ *
+ * @param group the group
+ * @param kind {@code switchover}, where the primary is drained first, or {@code failover}, where it is replaced as if it were lost
+ * @param epoch the group's present epoch; a plan is carried out at this epoch only
+ * @param primary the member that takes writes
+ * @param to the member that would take over; empty if none would
+ * @param accepted whether the switch would begin
+ * @param sentence what the arbiter would answer to the command
+ * @param candidates all other members, the best first
+ * @param loss what would be lost, as a sentence
+ * @param names the DNS names that would lead elsewhere once all is done
+ * @param outage the time without writes that is expected
+ * @param wallMillis when the plan was made
+ */
+public record PlanView(
+        String group,
+        String kind,
+        long epoch,
+        String primary,
+        String to,
+        boolean accepted,
+        String sentence,
+        List<Candidate> candidates,
+        String loss,
+        List<DnsChange> names,
+        @JsonUnwrapped Outage outage,
+        long wallMillis) {
+    /** Copies the lists. */
+    public PlanView {
+        candidates = List.copyOf(candidates);
+        names = List.copyOf(names);
+    }
+
+    /**
+     * The time without writes that is expected.
+     *
+     * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; -1 if there was
+     *     none
+     * @param expectation that duration as a sentence
+     */
+    public record Outage(long expectedMillis, String expectation) implements Inline {}
+
+    /**
+     * A member that might take over.
+     *
+     * @param able whether the member could take over now
+     * @param electable whether the member may be chosen automatically; other members must be named
+     * @param lacks how much the member lacks of what the primary was heard to have, in the group's unit; -1 where that isn't known
+     * @param unit what {@code lacks} counts: {@code transactions} or {@code bytes}
+     * @param refusal why the member can't take over; empty if it can
+     */
+    public record Candidate(
+            String member,
+            String site,
+            String address,
+            boolean able,
+            boolean electable,
+            long lacks,
+            String unit,
+            String refusal) {}
+
+    /** Where a name leads before and after. */
+    public record DnsChange(String name, List<String> before, List<String> after) {
+        /** Copies the addresses. */
+        public DnsChange {
+            before = List.copyOf(before);
+            after = List.copyOf(after);
+        }
+    }
+}

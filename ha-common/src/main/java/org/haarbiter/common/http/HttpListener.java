@@ -1,0 +1,350 @@
+package org.haarbiter.common.http;
+
+import com.google.protobuf.ByteString;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.handler.codec.http.DefaultFullHttpResponse;
+import io.netty.handler.codec.http.FullHttpRequest;
+import io.netty.handler.codec.http.FullHttpResponse;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import io.netty.handler.codec.http.HttpHeaders;
+import io.netty.handler.codec.http.HttpObjectAggregator;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http.HttpServerCodec;
+import io.netty.handler.codec.http.HttpUtil;
+import io.netty.handler.codec.http.HttpVersion;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.ScheduledFuture;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLSession;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.TlsAcceptor;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A port that speaks HTTP, or HTTPS with TLS. Only a complete request takes an answering thread. So a client that is silent, or
+ * slow with its handshake or request, keeps no thread from others.
+ */
+@SuppressWarnings("FutureReturnValueIgnored") // a write or close that fails ends the channel
+public final class HttpListener implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(HttpListener.class);
+    private static final String[] PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
+    private static final int MAX_CONNECTIONS = 500;
+    private static final int MAX_PER_ADDRESS = 100;
+
+    private static final int MAX_LINE_BYTES = 8 << 10;
+    private static final int MAX_BODY_BYTES = 64 << 10;
+
+    /** The time limit for a handshake, and again for the first request. */
+    private static final int REQUEST_TIMEOUT_MILLIS = 5_000;
+
+    private static final int IDLE_TIMEOUT_MILLIS = 30_000;
+
+    /** The most answers that an unknown client gets on one connection, for example the files of the console. */
+    private static final int MAX_ANONYMOUS_REQUESTS = 20;
+
+    private static final int ANONYMOUS_IDLE_MILLIS = 1_000;
+
+    /** The time limit for an answer: making it may take 10 s, and delivery to a distant reader some more. */
+    private static final int RESPONSE_TIMEOUT_MILLIS = 30_000;
+
+    /**
+     * A whole request.
+     *
+     * @param session the connection's TLS session; null if the connection is plain
+     * @param authenticated set once the caller is known to have a role: its connection may then stay open
+     */
+    public record Request(
+            String method,
+            URI uri,
+            HttpHeaders headers,
+            ByteString body,
+            InetSocketAddress remoteAddress,
+            @Nullable SSLSession session,
+            AtomicBoolean authenticated) {}
+
+    /**
+     * The reply to a request.
+     *
+     * @param headers additional headers, or other values for the usual ones
+     */
+    public record Reply(int status, String contentType, ByteString body, SortedMap<String, String> headers) {
+        /** A text with the usual headers. */
+        public Reply(int status, String contentType, String body) {
+            this(status, contentType, ByteString.copyFromUtf8(body), new TreeMap<>());
+        }
+
+        /** A copy with this header added. */
+        public Reply with(CharSequence name, String value) {
+            TreeMap<String, String> merged = new TreeMap<>(headers);
+            merged.put(name.toString(), value);
+            return new Reply(status, contentType, body, merged);
+        }
+    }
+
+    private final String name;
+    private final @Nullable TlsContext tls;
+    private final Function<Request, Reply> handler;
+    private final TlsAcceptor acceptor;
+    private final EventLoopGroup eventLoops;
+    private final ThreadPoolExecutor executor;
+    private final Channel serverChannel;
+
+    /**
+     * Listens at once.
+     *
+     * @param name the port's name in the log and in metrics
+     * @param address the address to bind; port 0 picks a free one, see {@link #port}
+     * @param tls null for plain text
+     * @param maxThreads the most answers that are made at once, 1 or more. As many requests may wait; further ones are refused
+     * @param handler makes the replies; may block
+     * @throws IOException where the address can't be bound
+     */
+    public HttpListener(
+            String name,
+            InetSocketAddress address,
+            @Nullable TlsContext tls,
+            int maxThreads,
+            Function<Request, Reply> handler)
+            throws IOException {
+        this.name = name;
+        this.tls = tls;
+        this.eventLoops = new MultiThreadIoEventLoopGroup(
+                1, new DefaultThreadFactory(name + "-net", true), NioIoHandler.newFactory());
+        this.executor = new ThreadPoolExecutor(
+                maxThreads,
+                maxThreads,
+                60,
+                TimeUnit.SECONDS,
+                new ArrayBlockingQueue<>(maxThreads),
+                new DefaultThreadFactory(name, true));
+        this.handler = handler;
+        this.acceptor = new TlsAcceptor(name, MAX_CONNECTIONS, MAX_PER_ADDRESS, tls != null, Ticker.SYSTEM);
+        executor.allowCoreThreadTimeOut(true);
+        ChannelFuture bindFuture = acceptor.newBootstrap(eventLoops, this::accept)
+                .childOption(ChannelOption.TCP_NODELAY, true)
+                .bind(address)
+                .awaitUninterruptibly();
+        this.serverChannel = bindFuture.channel();
+        if (!bindFuture.isSuccess()) {
+            close();
+            throw new IOException(String.valueOf(bindFuture.cause().getMessage()), bindFuture.cause());
+        }
+    }
+
+    /** The number of the port that is bound. */
+    public int port() {
+        return ((InetSocketAddress) serverChannel.localAddress()).getPort();
+    }
+
+    /** The port's refusals, for metrics. */
+    public ConnectionLimits limits() {
+        return acceptor.limits();
+    }
+
+    private void accept(Channel channel) {
+        if (tls != null) {
+            SSLEngine engine = tls.reloadingServerContext().createSSLEngine();
+            engine.setUseClientMode(false);
+            engine.setEnabledProtocols(PROTOCOLS);
+            // A token does as well.
+            engine.setWantClientAuth(true);
+            acceptor.addTls(
+                    channel, new SslHandler(engine, acceptor.handshakeExecutor(channel)), REQUEST_TIMEOUT_MILLIS);
+        }
+        channel.pipeline()
+                .addLast(
+                        new HttpServerCodec(MAX_LINE_BYTES, MAX_LINE_BYTES, MAX_LINE_BYTES),
+                        new HttpObjectAggregator(MAX_BODY_BYTES),
+                        new RequestHandler());
+    }
+
+    private final class RequestHandler extends SimpleChannelInboundHandler<FullHttpRequest> {
+        private boolean busy;
+        private @Nullable ScheduledFuture<?> timeout;
+
+        private int requestCount;
+
+        RequestHandler() {
+            super(FullHttpRequest.class);
+        }
+
+        @Override
+        public void channelActive(ChannelHandlerContext context) {
+            if (tls == null) {
+                closeAfter(context, REQUEST_TIMEOUT_MILLIS);
+            }
+            context.fireChannelActive();
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext context, Object event) {
+            if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
+                closeAfter(context, REQUEST_TIMEOUT_MILLIS);
+            }
+            context.fireUserEventTriggered(event);
+        }
+
+        private void closeAfter(ChannelHandlerContext context, int millis) {
+            timeout = context.executor().schedule(() -> context.close(), millis, TimeUnit.MILLISECONDS);
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext context, FullHttpRequest request) {
+            if (timeout != null) {
+                timeout.cancel(false);
+            }
+            if (busy || request.decoderResult().isFailure()) {
+                recordRejection(
+                        context, busy ? "a request before the last one was answered" : "it sent no request of HTTP");
+                context.close();
+                return;
+            }
+            busy = true;
+            requestCount++;
+            // Who doesn't read an answer mustn't keep it here.
+            closeAfter(context, RESPONSE_TIMEOUT_MILLIS);
+            try {
+                SslHandler sslHandler = context.pipeline().get(SslHandler.class);
+                URI uri = new URI(request.uri());
+                if (uri.getPath() == null) {
+                    throw new URISyntaxException(request.uri(), "no path");
+                }
+                Request decoded = new Request(
+                        request.method().name(),
+                        uri,
+                        request.headers(),
+                        ByteString.copyFrom(request.content().nioBuffer()),
+                        (InetSocketAddress) context.channel().remoteAddress(),
+                        sslHandler == null ? null : sslHandler.engine().getSession(),
+                        new AtomicBoolean());
+                boolean keepAlive = HttpUtil.isKeepAlive(request);
+                boolean last = requestCount >= MAX_ANONYMOUS_REQUESTS;
+                executor.execute(() -> respond(context, decoded, keepAlive, last));
+            } catch (URISyntaxException e) {
+                recordRejection(context, "it asked for no path");
+                context.close();
+            } catch (RejectedExecutionException e) {
+                recordRejection(context, "more requests than can be answered");
+                context.close();
+            }
+        }
+
+        /**
+         * Answers one request.
+         *
+         * @param last true if an unknown client gets no further answer on this connection
+         */
+        private void respond(ChannelHandlerContext context, Request request, boolean keepAliveRequested, boolean last) {
+            Reply reply = handler.apply(request);
+            boolean authenticated = request.authenticated().get();
+            if (authenticated) {
+                acceptor.onAuthenticated(context.channel());
+            }
+            boolean trusted = authenticated || tls == null;
+            boolean keepAlive = keepAliveRequested && (trusted || (reply.status() < 400 && !last));
+            try {
+                // There, since the next request may follow at once, and must find this one done.
+                context.executor()
+                        .execute(() -> send(
+                                context,
+                                toHttpResponse(reply, keepAlive),
+                                keepAlive,
+                                trusted ? IDLE_TIMEOUT_MILLIS : ANONYMOUS_IDLE_MILLIS));
+            } catch (RejectedExecutionException e) {
+                LOG.debug("{}: an answer that nobody gets, since the port is closed", name, e);
+            }
+        }
+
+        private void send(ChannelHandlerContext context, FullHttpResponse response, boolean keepAlive, int idleMillis) {
+            context.writeAndFlush(response).addListener((ChannelFutureListener) future -> {
+                busy = false;
+                if (timeout != null) {
+                    timeout.cancel(false);
+                }
+                if (keepAlive && future.isSuccess()) {
+                    closeAfter(context, idleMillis);
+                } else {
+                    context.close();
+                }
+            });
+        }
+
+        private void recordRejection(ChannelHandlerContext context, String message) {
+            if (context.channel().remoteAddress() instanceof InetSocketAddress remote) {
+                limits().recordRejection(
+                                ConnectionLimits.Reason.PROTOCOL,
+                                remote.getAddress().getHostAddress(),
+                                message,
+                                Ticker.SYSTEM.nanos());
+            }
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
+            Throwable cause = error.getCause() == null ? error : error.getCause();
+            if (error instanceof IOException) {
+                LOG.debug("{}: {}: {}", name, context.channel().remoteAddress(), error.toString());
+            } else {
+                recordRejection(context, cause.toString());
+            }
+            context.close();
+        }
+    }
+
+    private static FullHttpResponse toHttpResponse(Reply reply, boolean keepAlive) {
+        ByteString body = reply.body();
+        FullHttpResponse response = new DefaultFullHttpResponse(
+                HttpVersion.HTTP_1_1,
+                HttpResponseStatus.valueOf(reply.status()),
+                Unpooled.wrappedBuffer(body.asReadOnlyByteBuffer()));
+        HttpHeaders headers = response.headers();
+        headers.set(HttpHeaderNames.CONTENT_TYPE, reply.contentType());
+        headers.set(HttpHeaderNames.CONTENT_LENGTH, body.size());
+        headers.set(HttpHeaderNames.CACHE_CONTROL, "no-store");
+        headers.set("X-Content-Type-Options", "nosniff");
+        reply.headers().forEach(headers::set);
+        if (reply.status() == HttpResponseStatus.UNAUTHORIZED.code()) {
+            headers.set(HttpHeaderNames.WWW_AUTHENTICATE, "Bearer realm=\"ha-arbiter\"");
+        }
+        if (!keepAlive) {
+            headers.set(HttpHeaderNames.CONNECTION, "close");
+        }
+        return response;
+    }
+
+    /** Stops listening, and cuts off the answers that are under way. */
+    @Override
+    public void close() {
+        serverChannel.close().awaitUninterruptibly();
+        eventLoops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        acceptor.close();
+        executor.shutdownNow();
+    }
+}

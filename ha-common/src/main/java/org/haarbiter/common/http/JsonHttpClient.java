@@ -1,0 +1,235 @@
+package org.haarbiter.common.http;
+
+import com.fasterxml.jackson.core.JsonFactory;
+import com.fasterxml.jackson.core.StreamReadConstraints;
+import com.fasterxml.jackson.core.exc.StreamConstraintsException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Base64;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.tls.TlsContext;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client that speaks JSON over HTTP with nodes. It uses TLS if it was given the authorities that issue the nodes' certificates.
+ * A certificate must name the address that is connected to. Thread-safe; connections are kept open.
+ */
+public final class JsonHttpClient {
+    /** The longest answer. An agent has a heap of 24 MB: one answer, and all that is made from it, must fit there beside the rest. */
+    static final int MAX_BYTES = 2 << 20;
+
+    /**
+     * The byte limit divided by this number is the most JSON tokens that are read. A token may take 80 bytes of memory, however short
+     * it is in the answer.
+     */
+    private static final int BYTES_PER_TOKEN = 20;
+
+    private static final int MAX_MESSAGE_LENGTH = 300;
+
+    private final HttpClient client;
+    private final String scheme;
+    private final @Nullable String authorization;
+    private final int maxBytes;
+    private final ObjectMapper mapper;
+
+    /** The certificate expiry of each node that has answered over TLS, by the node's address. */
+    private final ConcurrentHashMap<String, Instant> certificateExpiries;
+
+    /**
+     * Creates a client; contacts no node yet.
+     *
+     * @param user the user for basic authentication; null for none
+     * @param ca the authorities that may issue the nodes' certificates, in PEM; null for nodes that speak without TLS
+     * @throws org.haarbiter.common.settings.SettingsException where the certificates can't be used
+     */
+    public JsonHttpClient(@Nullable String user, @Nullable String password, @Nullable Path ca) {
+        HttpClient.Builder builder =
+                HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(2));
+        if (ca != null) {
+            builder.sslContext(TlsContext.trustingContext(ca));
+        }
+        this.client = builder.build();
+        this.scheme = ca == null ? "http://" : "https://";
+        this.authorization = user == null
+                ? null
+                : "Basic "
+                        + Base64.getEncoder().encodeToString((user + ":" + password).getBytes(StandardCharsets.UTF_8));
+        this.maxBytes = MAX_BYTES;
+        this.mapper = newMapper(MAX_BYTES);
+        this.certificateExpiries = new ConcurrentHashMap<>();
+    }
+
+    private JsonHttpClient(JsonHttpClient other, int maxBytes) {
+        this.client = other.client;
+        this.scheme = other.scheme;
+        this.authorization = other.authorization;
+        this.maxBytes = maxBytes;
+        this.mapper = newMapper(maxBytes);
+        this.certificateExpiries = other.certificateExpiries;
+    }
+
+    private static ObjectMapper newMapper(int maxBytes) {
+        StreamReadConstraints limits = StreamReadConstraints.builder()
+                .maxTokenCount(maxBytes / BYTES_PER_TOKEN)
+                .build();
+        return new ObjectMapper(
+                JsonFactory.builder().streamReadConstraints(limits).build());
+    }
+
+    /** A client that shares these connections but takes only shorter answers: for nodes that may be hostile. */
+    public JsonHttpClient withMaxBytes(int bytes) {
+        return new JsonHttpClient(this, bytes);
+    }
+
+    /**
+     * Sends a request and returns at once.
+     *
+     * @param body JSON; empty for none
+     * @param timeout the time after which the request is given up, even if its answer has begun
+     * @return the future answer, which fails with {@link HttpClientException}
+     */
+    public CompletableFuture<JsonNode> send(HostPort node, String method, String path, String body, Duration timeout) {
+        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(scheme + node + path))
+                .timeout(timeout)
+                .header("Content-Type", "application/json")
+                .method(
+                        method,
+                        body.isEmpty()
+                                ? HttpRequest.BodyPublishers.noBody()
+                                : HttpRequest.BodyPublishers.ofString(body));
+        if (authorization != null) {
+            request.header("Authorization", authorization);
+        }
+        return client.sendAsync(
+                        request.build(),
+                        info -> new BoundedBody(maxBytes)
+                                .withTimeout(Duration.ofNanos(deadlineNanos - System.nanoTime())))
+                .handle((response, failure) -> {
+                    if (failure != null) {
+                        throw new WrappedException(translate(failure, method + " " + path));
+                    }
+                    response.sslSession().ifPresent(session -> recordCertificate(node, session));
+                    try {
+                        return parseResponse(response);
+                    } catch (HttpClientException e) {
+                        throw new WrappedException(e);
+                    }
+                });
+    }
+
+    private void recordCertificate(HostPort node, SSLSession session) {
+        try {
+            if (session.getPeerCertificates()[0] instanceof X509Certificate certificate) {
+                certificateExpiries.put(
+                        node.toString(), certificate.getNotAfter().toInstant());
+            }
+        } catch (SSLPeerUnverifiedException e) {
+            throw new IllegalStateException("a node whose certificate wasn't checked has answered", e);
+        }
+    }
+
+    /** The expiry of the certificate that the node showed with its newest answer; null without TLS, and before the first answer. */
+    public @Nullable Instant certificateExpiry(HostPort node) {
+        return certificateExpiries.get(node.toString());
+    }
+
+    /** Sends a request, and waits for the answer until the deadline. */
+    public JsonNode request(HostPort node, String method, String path, String body, long deadlineNanos)
+            throws HttpClientException {
+        long remainingNanos = Math.max(1_000_000, deadlineNanos - System.nanoTime());
+        return await(
+                send(node, method, path, body, Duration.ofNanos(remainingNanos)), deadlineNanos, method + " " + path);
+    }
+
+    /** Waits for an answer. If none has come by the deadline, the request still goes on. */
+    public static <T> T await(CompletableFuture<T> response, long deadlineNanos, String operation)
+            throws HttpClientException {
+        try {
+            return response.get(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            throw HttpClientException.timeout(operation);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw HttpClientException.timeout(operation + ": this program is being stopped");
+        } catch (ExecutionException e) {
+            throw translate(e, operation);
+        }
+    }
+
+    private static HttpClientException translate(Throwable failure, String operation) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof WrappedException wrapped) {
+                return wrapped.exception;
+            }
+            if (cause instanceof BoundedBody.TooLongException) {
+                return HttpClientException.tooLong(operation + ": " + cause.getMessage());
+            }
+            if (cause instanceof TimeoutException) {
+                return HttpClientException.timeout(operation);
+            }
+            if (cause instanceof java.net.http.HttpTimeoutException
+                    && !(cause instanceof java.net.http.HttpConnectTimeoutException)) {
+                return HttpClientException.timeout(operation);
+            }
+            if (cause instanceof IOException) {
+                return HttpClientException.connectionLost(String.valueOf(
+                        cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage()));
+            }
+        }
+        return HttpClientException.connectionLost(String.valueOf(failure));
+    }
+
+    private JsonNode parseResponse(HttpResponse<byte[]> response) throws HttpClientException {
+        byte[] bytes = response.body();
+        String text = new String(bytes, 0, Math.min(bytes.length, 4 * MAX_MESSAGE_LENGTH), StandardCharsets.UTF_8);
+        JsonNode body;
+        try {
+            body = bytes.length == 0 ? MissingNode.getInstance() : mapper.readTree(bytes);
+        } catch (StreamConstraintsException e) {
+            throw HttpClientException.tooLong("the answer has more than there is room for: " + e.getOriginalMessage());
+        } catch (IOException e) {
+            throw HttpClientException.rejected(response.statusCode(), "the answer can't be read: " + truncate(text));
+        }
+        if (response.statusCode() >= 300) {
+            String reason = body.at("/error/root_cause/0/reason")
+                    .asText(body.at("/error/reason").asText(truncate(text)));
+            throw HttpClientException.rejected(
+                    response.statusCode(), "status " + response.statusCode() + ": " + truncate(reason));
+        }
+        return body;
+    }
+
+    private static String truncate(String text) {
+        return text.length() <= MAX_MESSAGE_LENGTH ? text : text.substring(0, MAX_MESSAGE_LENGTH) + "...";
+    }
+
+    /** Carries a problem through a future. */
+    private static final class WrappedException extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+        private final transient HttpClientException exception;
+
+        WrappedException(HttpClientException exception) {
+            super(exception.getMessage(), exception);
+            this.exception = exception;
+        }
+    }
+}

@@ -1,0 +1,92 @@
+package org.haarbiter.common.logging;
+
+import java.util.ArrayDeque;
+import java.util.concurrent.TimeUnit;
+import java.util.logging.Handler;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+
+/**
+ * Passes log records to another handler on a thread of its own, so that a slow or blocked output never delays the caller. Records that
+ * exceed the queue's capacity are dropped, and a later line reports their number. Thread-safe.
+ */
+final class AsyncHandler extends Handler {
+    static final int CAPACITY = 2_048;
+
+    private static final long FLUSH_TIMEOUT_NANOS = 500_000_000;
+
+    private final Handler target;
+
+    // Guarded by this. A record stays in the queue until it is written.
+    private final ArrayDeque<LogRecord> queue = new ArrayDeque<>();
+    private long dropped;
+
+    /** Starts the daemon thread, which runs until the process exits. */
+    AsyncHandler(Handler target) {
+        this.target = target;
+        Thread writer = new Thread(this::run, "log-writer");
+        writer.setDaemon(true);
+        writer.start();
+    }
+
+    @Override
+    public synchronized void publish(LogRecord event) {
+        if (queue.size() >= CAPACITY) {
+            dropped++;
+            return;
+        }
+        // The label belongs to the calling thread.
+        event.setMessage(Logging.label() + event.getMessage());
+        queue.add(event);
+        notifyAll();
+    }
+
+    private void run() {
+        try {
+            while (true) {
+                target.publish(awaitNext());
+                onWritten();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private synchronized LogRecord awaitNext() throws InterruptedException {
+        while (queue.isEmpty()) {
+            wait();
+        }
+        return queue.getFirst();
+    }
+
+    private synchronized void onWritten() {
+        queue.removeFirst();
+        if (dropped > 0) {
+            LogRecord notice =
+                    new LogRecord(Level.WARNING, "dropped " + dropped + " log messages because the output was blocked");
+            notice.setLoggerName(AsyncHandler.class.getName());
+            queue.add(notice);
+            dropped = 0;
+        }
+        notifyAll();
+    }
+
+    /** Waits until the queue is written, for at most 500 ms. */
+    @Override
+    public synchronized void flush() {
+        long deadline = System.nanoTime() + FLUSH_TIMEOUT_NANOS;
+        try {
+            while (!queue.isEmpty() && deadline - System.nanoTime() > 0) {
+                TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Only flushes: closing a blocked target would block too. The JDK calls this when the process exits. */
+    @Override
+    public void close() {
+        flush();
+    }
+}

@@ -1,0 +1,215 @@
+package org.haarbiter.common.model.position;
+
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * A MariaDB position: for each replication domain, the newest GTID of each server that is known to be in the history. It is written
+ * {@code domain-server-sequence,...}, as {@code gtid_binlog_state} has it. Within a domain the history is one line of growing
+ * sequence numbers. So a server that has another's newest GTID has everything before it too. The sequence number alone doesn't
+ * show that: if two servers both wrote, the server with the larger number may lack what the other has.
+ *
+ * <p>A server provisioned from a backup doesn't know the servers that wrote before it. Its position then understates what it has.
+ */
+public final class MariadbGtidSet implements Position {
+    private static final Pattern GTID = Pattern.compile("\\d{1,10}-\\d{1,10}-\\d{1,18}");
+
+    private static final Pattern SERVER = Pattern.compile("\\d{1,10}");
+
+    /** The sequence numbers by domain, then by server. */
+    private final TreeMap<Long, TreeMap<Long, Long>> sequences;
+
+    private MariadbGtidSet(TreeMap<Long, TreeMap<Long, Long>> sequences) {
+        this.sequences = sequences;
+    }
+
+    static MariadbGtidSet parse(String text) {
+        TreeMap<Long, TreeMap<Long, Long>> sequences = new TreeMap<>();
+        for (String part : text.split(",", -1)) {
+            String gtid = part.strip();
+            if (gtid.isEmpty()) {
+                continue;
+            }
+            if (!GTID.matcher(gtid).matches()) {
+                throw new IllegalArgumentException(
+                        "GTID position: '" + gtid + "' (must be DOMAIN-SERVER-SEQUENCE, e.g. 0-1-100)");
+            }
+            String[] fields = gtid.split("-", -1);
+            sequences
+                    .computeIfAbsent(Long.parseLong(fields[0]), d -> new TreeMap<>())
+                    .merge(Long.parseLong(fields[1]), Long.parseLong(fields[2]), Math::max);
+        }
+        return new MariadbGtidSet(sequences);
+    }
+
+    /** The union of both positions: for each domain and server the newer GTID of the two. */
+    public MariadbGtidSet union(MariadbGtidSet other) {
+        TreeMap<Long, TreeMap<Long, Long>> union = new TreeMap<>();
+        sequences.forEach((domain, servers) -> union.put(domain, new TreeMap<>(servers)));
+        other.sequences.forEach((domain, servers) -> {
+            TreeMap<Long, Long> ownServers = union.computeIfAbsent(domain, d -> new TreeMap<>());
+            servers.forEach((server, sequence) -> ownServers.merge(server, sequence, Math::max));
+        });
+        return new MariadbGtidSet(union);
+    }
+
+    /** The position before the newest GTID of each domain, by the numbers alone. A domain that begins with that GTID is left out. */
+    public MariadbGtidSet predecessor() {
+        TreeMap<Long, TreeMap<Long, Long>> predecessors = new TreeMap<>();
+        sequences.forEach((domain, servers) -> {
+            Map.Entry<Long, Long> head = head(servers);
+            if (head.getValue() > 1) {
+                predecessors.put(domain, new TreeMap<>(Map.of(head.getKey(), head.getValue() - 1)));
+            }
+        });
+        return new MariadbGtidSet(predecessors);
+    }
+
+    /** The newest GTID of each domain only, as {@code gtid_slave_pos} and {@code MASTER_GTID_WAIT} write positions. */
+    public MariadbGtidSet newest() {
+        TreeMap<Long, TreeMap<Long, Long>> heads = new TreeMap<>();
+        sequences.forEach((domain, servers) -> {
+            Map.Entry<Long, Long> head = head(servers);
+            heads.put(domain, new TreeMap<>(Map.of(head.getKey(), head.getValue())));
+        });
+        return new MariadbGtidSet(heads);
+    }
+
+    private static Map.Entry<Long, Long> head(TreeMap<Long, Long> servers) {
+        return servers.entrySet().stream()
+                .max(Comparator.<Map.Entry<Long, Long>>comparingLong(Map.Entry::getValue)
+                        .thenComparing(Map.Entry::getKey))
+                .orElseThrow();
+    }
+
+    @Override
+    public boolean covers(Position other) {
+        return other.minus(this).isEmpty();
+    }
+
+    /**
+     * Compares by the sequence numbers alone, as a source does. A server made from a backup doesn't know all servers that wrote before
+     * it, and needs only what came since.
+     */
+    @Override
+    public boolean canResumeFrom(Position purged) {
+        return cast(purged).sequences.entrySet().stream().allMatch(domain -> {
+            TreeMap<Long, Long> ownServers = sequences.get(domain.getKey());
+            return ownServers != null
+                    && head(ownServers).getValue() >= head(domain.getValue()).getValue();
+        });
+    }
+
+    /** The newest GTID of each domain, unless the other position is known to have that GTID. */
+    @Override
+    public MariadbGtidSet minus(Position other) {
+        MariadbGtidSet otherSet = cast(other);
+        TreeMap<Long, TreeMap<Long, Long>> difference = new TreeMap<>();
+        sequences.forEach((domain, servers) -> {
+            Map.Entry<Long, Long> head = head(servers);
+            Map<Long, Long> otherServers = otherSet.sequences.getOrDefault(domain, new TreeMap<>());
+            if (otherServers.getOrDefault(head.getKey(), 0L) < head.getValue()) {
+                difference.put(domain, new TreeMap<>(Map.of(head.getKey(), head.getValue())));
+            }
+        });
+        return new MariadbGtidSet(difference);
+    }
+
+    /** The newest GTIDs of servers of which the other position knows only older GTIDs. The other history went on from there without them. */
+    @Override
+    public MariadbGtidSet conflictsWith(Position other) {
+        MariadbGtidSet otherSet = cast(other);
+        TreeMap<Long, TreeMap<Long, Long>> conflicts = new TreeMap<>();
+        sequences.forEach((domain, servers) -> {
+            Map<Long, Long> otherServers = otherSet.sequences.getOrDefault(domain, new TreeMap<>());
+            servers.forEach((server, sequence) -> {
+                if (otherServers.getOrDefault(server, Long.MAX_VALUE) < sequence) {
+                    conflicts.computeIfAbsent(domain, d -> new TreeMap<>()).put(server, sequence);
+                }
+            });
+        });
+        return new MariadbGtidSet(conflicts);
+    }
+
+    /** The GTIDs that the later position has lost. A missing domain proves nothing, since an operator may delete whole domains. */
+    @Override
+    public MariadbGtidSet lostIn(Position later) {
+        return conflictsWith(later);
+    }
+
+    @Override
+    public MariadbGtidSet guaranteedPart(Collection<String> writers, Position floor) {
+        MariadbGtidSet floorSet = cast(floor);
+        if (!writers.stream().allMatch(writer -> SERVER.matcher(writer).matches())) {
+            return this;
+        }
+        TreeMap<Long, TreeMap<Long, Long>> guaranteed = new TreeMap<>();
+        sequences.forEach((domain, servers) -> {
+            Map<Long, Long> floorServers = floorSet.sequences.getOrDefault(domain, new TreeMap<>());
+            servers.forEach((server, sequence) -> {
+                long lastSequence = writers.contains(Long.toString(server))
+                        ? sequence
+                        : Math.min(sequence, floorServers.getOrDefault(server, 0L));
+                if (lastSequence > 0) {
+                    guaranteed.computeIfAbsent(domain, d -> new TreeMap<>()).put(server, lastSequence);
+                }
+            });
+        });
+        return new MariadbGtidSet(guaranteed);
+    }
+
+    private static MariadbGtidSet cast(Position other) {
+        if (other instanceof MariadbGtidSet otherSet) {
+            return otherSet;
+        }
+        throw new IllegalArgumentException(
+                "position: '" + other + "' (must be a MariaDB position to be compared with one)");
+    }
+
+    /** Counts the sequence numbers that the other position lacks: at least one for each domain whose newest GTID it lacks. */
+    @Override
+    public long countAheadOf(Position other) {
+        long count = 0;
+        for (Map.Entry<Long, TreeMap<Long, Long>> domain :
+                minus(other).sequences.entrySet()) {
+            TreeMap<Long, Long> otherServers = ((MariadbGtidSet) other).sequences.get(domain.getKey());
+            long otherHead = otherServers == null ? 0 : head(otherServers).getValue();
+            count += Math.max(1, head(domain.getValue()).getValue() - otherHead);
+        }
+        return count;
+    }
+
+    @Override
+    public long transactions() {
+        return sequences.values().stream()
+                .mapToLong(servers -> head(servers).getValue())
+                .sum();
+    }
+
+    @Override
+    public boolean isEmpty() {
+        return sequences.isEmpty();
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof MariadbGtidSet gtids && sequences.equals(gtids.sequences);
+    }
+
+    @Override
+    public int hashCode() {
+        return sequences.hashCode();
+    }
+
+    @Override
+    public String toString() {
+        return sequences.entrySet().stream()
+                .flatMap(domain -> domain.getValue().entrySet().stream()
+                        .map(server -> domain.getKey() + "-" + server.getKey() + "-" + server.getValue()))
+                .collect(Collectors.joining(","));
+    }
+}

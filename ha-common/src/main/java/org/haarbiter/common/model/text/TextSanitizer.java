@@ -1,0 +1,60 @@
+package org.haarbiter.common.model.text;
+
+import java.util.regex.Pattern;
+
+/** Makes foreign texts safe for a terminal or a log: no text may clear the screen, or write a line of its own there. */
+public final class TextSanitizer {
+    private static final Pattern TLS_RECORD = Pattern.compile("(not an SSL/TLS record): \\p{XDigit}*");
+
+    private TextSanitizer() {}
+
+    /** The text with a {@code ?} for each control and formatting character, line ends included. */
+    public static String sanitize(String text) {
+        int first = 0;
+        while (first < text.length() && isPrintable(text.charAt(first))) {
+            first++;
+        }
+        if (first == text.length()) {
+            return text;
+        }
+        StringBuilder clean = new StringBuilder(text);
+        for (int i = first; i < text.length(); i++) {
+            if (!isPrintable(text.charAt(i))) {
+                clean.setCharAt(i, '?');
+            }
+        }
+        return clean.toString();
+    }
+
+    /** The text with its control and formatting characters replaced, except line ends and tabs. */
+    public static String sanitizeLines(String text) {
+        StringBuilder clean = null;
+        for (int i = 0; i < text.length(); i++) {
+            char c = text.charAt(i);
+            if (!isPrintable(c) && c != '\n' && c != '\r' && c != '\t') {
+                clean = clean == null ? new StringBuilder(text) : clean;
+                clean.setCharAt(i, '?');
+            }
+        }
+        return clean == null ? text : clean.toString();
+    }
+
+    /** The text without the bytes that Netty quotes from a client that speaks in the clear to a TLS port. They may hold its token. */
+    public static String redactTlsRecord(String text) {
+        return TLS_RECORD.matcher(text).replaceAll("$1 (TLS is set at one end only)");
+    }
+
+    /** The text itself if it is no longer than the limit, which is 4 or more; otherwise its beginning, and dots. */
+    public static String truncate(String text, int maxLength) {
+        if (text.length() <= maxLength) {
+            return text;
+        }
+        int end = maxLength - 3;
+        // Half a surrogate pair isn't UTF-8.
+        return text.substring(0, Character.isHighSurrogate(text.charAt(end - 1)) ? end - 1 : end) + "...";
+    }
+
+    private static boolean isPrintable(char c) {
+        return (c >= ' ' && c < 0x7f) || (c >= 0xa0 && Character.getType(c) != Character.FORMAT);
+    }
+}

@@ -1,0 +1,127 @@
+package org.haarbiter.common.os;
+
+import com.sun.jna.LastErrorException;
+import com.sun.jna.Native;
+import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Sets which threads go first when processors are busy: setpriority(2), for which Java 17 has no API. Any thread. */
+public final class Niceness {
+    private static final Logger LOG = LoggerFactory.getLogger(Niceness.class);
+    private static final int PRIO_PROCESS = 0;
+    private static final int ESRCH = 3;
+    private static final int MIN_NICE = -20;
+
+    /** The highest niceness there is: all other threads go first. */
+    public static final int MAX_NICE = 19;
+
+    /**
+     * The niceness step that gives a thread a third of the others' share of a busy processor. The share must not be smaller: at times
+     * all threads of a JVM wait until a compiler has reached a safe point. With a tenth, agents stood still for longer than a lease
+     * while five masters started beside them (MastersIT).
+     */
+    private static final int NICE_STEP = 5;
+
+    /** The names of the JVM's compiler threads; the kernel keeps 15 letters of a name. */
+    private static final Set<String> COMPILER_THREADS = Set.of("C1 CompilerThre", "C2 CompilerThre");
+
+    private static final class LibC {
+        static {
+            Native.register(LibC.class, "c");
+        }
+
+        private LibC() {}
+
+        static native int setpriority(int which, int who, int niceness) throws LastErrorException;
+
+        static native int getpriority(int which, int who) throws LastErrorException;
+    }
+
+    private Niceness() {}
+
+    /**
+     * Sets the niceness of all present threads of a process; threads that they start later inherit it. A thread that has ended meanwhile
+     * is no failure.
+     *
+     * @param niceness -20 to {@link #MAX_NICE}; below the threads' present value only if this user may (CAP_SYS_NICE)
+     * @throws IOException where it isn't permitted
+     */
+    public static void setProcess(long pid, int niceness) throws IOException {
+        for (String thread : threads(pid)) {
+            setThread(Integer.parseInt(thread), niceness);
+        }
+    }
+
+    /**
+     * The niceness of one thread.
+     *
+     * @param thread the kernel's number for the thread: a process's first thread has its pid; 0 for the calling thread
+     * @throws IOException if there is no such thread
+     */
+    public static int ofThread(int thread) throws IOException {
+        try {
+            return LibC.getpriority(PRIO_PROCESS, thread);
+        } catch (LastErrorException e) {
+            throw new IOException("the niceness of thread " + thread + " isn't known: errno " + e.getErrorCode(), e);
+        }
+    }
+
+    /** The niceness that gives three times the caller's share of a busy processor, or else the lowest niceness there is. */
+    public static int aheadOfCaller() throws IOException {
+        return Math.max(ofThread(0) - NICE_STEP, MIN_NICE);
+    }
+
+    private static String[] threads(long pid) {
+        String[] threads = new File("/proc/" + pid + "/task").list();
+        return threads == null ? new String[0] : threads;
+    }
+
+    /** Sets the niceness of one thread, as {@link #setProcess} does for a process. */
+    public static void setThread(int thread, int niceness) throws IOException {
+        try {
+            LibC.setpriority(PRIO_PROCESS, thread, niceness);
+        } catch (LastErrorException e) {
+            if (e.getErrorCode() != ESRCH) {
+                throw new IOException(
+                        "thread " + thread + " can't have niceness " + niceness + ": errno " + e.getErrorCode(), e);
+            }
+        }
+    }
+
+    /**
+     * Lowers the priority of this JVM's compilers below its other threads. A switch runs much code that hasn't run for days. Compiling
+     * it comes too late for this switch, but takes the processor from it. On two cores a Redis failover took 32 ms without this call,
+     * and 30 ms with it. Call it once the process has started, since the start needs the compilers.
+     */
+    public static void deprioritizeCompilerThreads() {
+        try {
+            long pid = ProcessHandle.current().pid();
+            int callerNiceness = ofThread(0);
+            for (String thread : threads(pid)) {
+                if (COMPILER_THREADS.contains(threadName(pid, thread))) {
+                    setThread(Integer.parseInt(thread), Math.min(callerNiceness + NICE_STEP, MAX_NICE));
+                }
+            }
+        } catch (IOException e) {
+            LOG.warn("the JVM's compilers go before others: {}", e.getMessage());
+        }
+    }
+
+    private static String threadName(long pid, String thread) throws IOException {
+        Path file = Path.of("/proc/" + pid + "/task/" + thread + "/comm");
+        try {
+            return Files.readString(file).strip();
+        } catch (IOException e) {
+            // It may end before the file is opened, or between that and reading.
+            if (Files.exists(file)) {
+                throw e;
+            }
+            return "";
+        }
+    }
+}

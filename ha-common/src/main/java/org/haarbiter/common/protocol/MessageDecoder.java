@@ -1,0 +1,556 @@
+package org.haarbiter.common.protocol;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Translates wire messages to words. All network input is checked here and nowhere later. A word that was read is complete and in
+ * range. Its positions are written in one form, without what an agent puts around them. Each connection has its own reader, since a
+ * reader remembers the position that it read last. For one thread.
+ */
+public final class MessageDecoder {
+    private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._:%-]{0," + WireLimits.MAX_NAME + "}");
+
+    private static final Map<String, ProblemCode> CODES =
+            Arrays.stream(ProblemCode.values()).collect(Collectors.toUnmodifiableMap(ProblemCode::name, code -> code));
+
+    private @Nullable PositionKind lastKind;
+    private String lastText = "";
+    private String lastPosition = "";
+    private int ranges;
+    private @Nullable Heartbeat base;
+
+    /**
+     * Reads a heartbeat.
+     *
+     * @throws WireException naming the first field that isn't as it must be
+     */
+    public Heartbeat heartbeat(HeartbeatMessage message) throws WireException {
+        if (!message.hasSighting()) {
+            throw new WireException("heartbeat.sighting", "missing", "given");
+        }
+        ranges = 0;
+        Heartbeat full = new Heartbeat(
+                message.getSession(),
+                nonNegative("heartbeat.sequence", message.getSequence()),
+                nonNegative("heartbeat.look_answered", message.getLookAnswered()),
+                report(message.getSighting()));
+        base = full;
+        return full;
+    }
+
+    /**
+     * Reads a brief heartbeat. All but its figures are the very objects of its basis.
+     *
+     * @return null if its basis isn't the whole heartbeat that was read last
+     * @throws WireException naming the field that is out of range
+     */
+    public @Nullable Heartbeat heartbeat(BriefMessage message) throws WireException {
+        Heartbeat full = base;
+        if (full == null || full.sequence() != message.getBasis()) {
+            return null;
+        }
+        ranges = 0;
+        PositionKind kind = full.report().positionKind();
+        String received = position("brief.received", kind, message.getReceived());
+        return new Heartbeat(
+                full.session(),
+                nonNegative("brief.sequence", message.getSequence()),
+                nonNegative("brief.look_answered", message.getLookAnswered()),
+                full.report()
+                        .withProgress(
+                                received,
+                                message.hasApplied() ? position("brief.applied", kind, message.getApplied()) : received,
+                                nonNegativeOrUnknown("brief.lag_millis", message.getLagMillis()),
+                                nonNegativeOrUnknown("brief.source_heard_millis", message.getSourceHeardMillis()),
+                                nonNegativeOrUnknown("brief.waiting_millis", message.getWaitingMillis()),
+                                nonNegativeOrUnknown("brief.asked_millis", message.getAskedMillis())));
+    }
+
+    /** How many ranges the positions of the last heartbeat had. */
+    public int ranges() {
+        return ranges;
+    }
+
+    /**
+     * Reads an answer.
+     *
+     * @throws WireException naming the first field that isn't as it must be
+     */
+    public static HeartbeatResponse response(AnswerMessage message) throws WireException {
+        if (!message.hasGoal()) {
+            throw new WireException("answer.goal", "missing", "given");
+        }
+        return new HeartbeatResponse(
+                message.getSession(), nonNegative("answer.sequence", message.getSequence()), goal(message.getGoal()));
+    }
+
+    /**
+     * Reads a brief answer.
+     *
+     * @param base the whole answer before it; null if there was none, or a frame was dropped since
+     * @throws WireException without a basis, or naming the field that is out of range
+     */
+    public static HeartbeatResponse response(BriefAnswerMessage message, @Nullable HeartbeatResponse base)
+            throws WireException {
+        if (base == null) {
+            throw new WireException("frame", "a brief answer", "a whole one first");
+        }
+        return new HeartbeatResponse(
+                base.session(),
+                nonNegative("brief_answer.sequence", message.getSequence()),
+                base.goal()
+                        .withPrimaryPosition(bounded(
+                                "brief_answer.primary_position",
+                                message.getPrimaryPosition(),
+                                WireLimits.MAX_POSITION)));
+    }
+
+    private MemberReport report(SightingMessage message) throws WireException {
+        PositionKind kind = kind(message.getPositionKindValue(), message.getPositionKind());
+        MemberReport.Identity identity = new MemberReport.Identity(
+                name("sighting.group", message.getGroup()),
+                name("sighting.member", message.getMember()),
+                bounded("sighting.site", message.getSite(), WireLimits.MAX_NAME),
+                bounded("sighting.engine", message.getEngine(), WireLimits.MAX_NAME),
+                kind,
+                hostPort("sighting.address", message.hasAddress(), message.getAddress()));
+        return new MemberReport(
+                identity,
+                new ServerStatus(
+                        state(message.getStateValue(), message.getState()),
+                        bounded("sighting.detail", message.getDetail(), WireLimits.MAX_TEXT),
+                        bounded("sighting.instance", message.getInstance(), WireLimits.MAX_NAME),
+                        bounded("sighting.server_id", message.getServerId(), WireLimits.MAX_NAME),
+                        bounded("sighting.version", message.getVersion(), WireLimits.MAX_NAME),
+                        message.getWritable()),
+                new ReplicationStatus(
+                        message.hasSource() ? hostPort("sighting.source", true, message.getSource()) : null,
+                        message.getReceiving(),
+                        message.getApplying(),
+                        position("sighting.received", kind, message.getReceived()),
+                        position("sighting.applied", kind, message.getApplied()),
+                        nonNegativeOrUnknown("sighting.lag_millis", message.getLagMillis()),
+                        nonNegativeOrUnknown("sighting.source_heard_millis", message.getSourceHeardMillis())),
+                new MemberReport.Epochs(
+                        nonNegative("sighting.accepted_term", message.getAcceptedTerm()),
+                        nonNegative("sighting.accepted_epoch", message.getAcceptedEpoch()),
+                        nonNegative("sighting.sealed_epoch", message.getSealedEpoch()),
+                        nonNegative("sighting.fenced_epoch", message.getFencedEpoch()),
+                        nonNegative("sighting.open_epoch", message.getOpenEpoch())),
+                new AckStatus(
+                        (int) nonNegativeOrUnknown("sighting.acknowledgers", message.getAcknowledgers()),
+                        (int) nonNegative("sighting.acknowledgers_required", message.getAcknowledgersRequired()),
+                        nonNegativeOrUnknown("sighting.waiting_millis", message.getWaitingMillis()),
+                        message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
+                new MemberReport.DataStatus(
+                        message.getHistoryComplete(),
+                        message.getRebuilding(),
+                        bounded("sighting.surplus", message.getSurplus(), WireLimits.MAX_TEXT),
+                        message.getUnconfirmedStart()),
+                (int) nonNegative("sighting.priority", message.getPriority()),
+                peerLeaseStatus(message.getPeering()),
+                watchdog(message.getGuard()),
+                message.hasNode() ? node(kind, message.getNode()) : null,
+                identity.attributeProblems(problems("sighting.problems", message.getProblemsList())),
+                eligibility(identity, message.getFitness()));
+    }
+
+    /**
+     * Reads problems, which have no subject and no command. A newer agent may send a code or a severity
+     * that this version lacks. Rejecting its heartbeat would make a healthy member
+     * unreachable, so such a code becomes {@link ProblemCode#UNKNOWN_PROBLEM}, and such a severity a warning.
+     */
+    public static List<Problem> problems(String field, List<ProblemMessage> messages) throws WireException {
+        if (messages.size() > WireLimits.MAX_LIST_SIZE) {
+            throw new WireException(field, messages.size() + " problems", "at most " + WireLimits.MAX_LIST_SIZE);
+        }
+        List<Problem> problems = new ArrayList<>();
+        for (ProblemMessage entry : messages) {
+            String name = bounded(field + ".code", entry.getCode(), WireLimits.MAX_NAME);
+            String text = bounded(field + ".message", entry.getMessage(), WireLimits.MAX_PROBLEM_TEXT);
+            ProblemCode code = CODES.get(name);
+            problems.add(new Problem(
+                    code == null ? ProblemCode.UNKNOWN_PROBLEM : code,
+                    severity(entry.getSeverity()),
+                    "",
+                    code == null ? name + ": " + text : text,
+                    bounded(field + ".remedy", entry.getRemedy(), WireLimits.MAX_PROBLEM_TEXT),
+                    ""));
+        }
+        return problems;
+    }
+
+    private static Severity severity(SeverityMessage message) {
+        return switch (message) {
+            case SEVERITY_INFO -> Severity.INFO;
+            case SEVERITY_WARNING, UNRECOGNIZED -> Severity.WARNING;
+            case SEVERITY_CRITICAL -> Severity.CRITICAL;
+        };
+    }
+
+    private Eligibility eligibility(MemberReport.Identity identity, FitnessMessage message) throws WireException {
+        checkPeerCount("sighting.fitness.unreached", message.getUnreachedCount());
+        TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
+        for (UnreachedMessage entry : message.getUnreachedList()) {
+            connectivityFailures.put(
+                    name("sighting.fitness.unreached.member", entry.getMember()),
+                    new ConnectivityFailure(
+                            bounded("sighting.fitness.unreached.reason", entry.getReason(), WireLimits.MAX_TEXT),
+                            entry.getRefused()));
+        }
+        return new Eligibility(
+                identity.attributeProblems(problems("sighting.fitness.obstacles", message.getObstaclesList())),
+                connectivityFailures,
+                position("sighting.fitness.purged", identity.positionKind(), message.getPurged()),
+                nonNegative("sighting.fitness.lost_millis_and_one", message.getLostMillisAndOne()) - 1,
+                message.getEmpty(),
+                message.getRefusesReaders(),
+                message.hasSetup() ? config(message.getSetup()) : ConfigSnapshot.UNKNOWN,
+                new PriorPosition(
+                        position(
+                                "sighting.fitness.prior_position", identity.positionKind(), message.getPriorPosition()),
+                        nonNegative("sighting.fitness.prior_slack", message.getPriorSlack()),
+                        message.getPriorRolledBack()));
+    }
+
+    private static ConfigSnapshot config(SetupMessage message) throws WireException {
+        return new ConfigSnapshot(
+                bounded("sighting.fitness.setup.kind", message.getKind(), WireLimits.MAX_NAME),
+                texts("sighting.fitness.setup.accounts", message.getAccountsList()),
+                texts("sighting.fitness.setup.settings", message.getSettingsList()));
+    }
+
+    private static TreeMap<String, String> texts(String field, List<NamedTextMessage> texts) throws WireException {
+        if (texts.size() > ConfigSnapshot.MAX_ENTRIES) {
+            throw new WireException(field, texts.size() + " texts", "at most " + ConfigSnapshot.MAX_ENTRIES);
+        }
+        TreeMap<String, String> sanitized = new TreeMap<>();
+        for (NamedTextMessage text : texts) {
+            sanitized.put(
+                    bounded(field, text.getName(), WireLimits.MAX_TEXT),
+                    bounded(field, text.getText(), WireLimits.MAX_TEXT));
+        }
+        return sanitized;
+    }
+
+    private static ClusterNode node(PositionKind kind, ClusterNodeMessage message) throws WireException {
+        if (!kind.streamed()) {
+            throw new WireException("sighting.node", "given", "missing: the member is one server");
+        }
+        if (message.getNodesCount() > WireLimits.MAX_NODES) {
+            throw new WireException(
+                    "sighting.node.nodes", message.getNodesCount() + " nodes", "at most " + WireLimits.MAX_NODES);
+        }
+        TreeMap<String, HostPort> nodes = new TreeMap<>();
+        for (NodeAddressMessage node : message.getNodesList()) {
+            nodes.put(
+                    name("sighting.node.nodes.name", node.getName()),
+                    hostPort("sighting.node.nodes.address", node.hasAddress(), node.getAddress()));
+        }
+        return new ClusterNode(
+                name("sighting.node.name", message.getName()),
+                nonNegative("sighting.node.term", message.getTerm()),
+                bounded("sighting.node.cluster", message.getCluster(), WireLimits.MAX_NAME),
+                nodes,
+                messages("sighting.node.figures", message.getFiguresList()));
+    }
+
+    private static Goal goal(GoalMessage message) throws WireException {
+        checkPeerCount("goal.others", message.getOthersCount());
+        TreeMap<String, HostPort> otherMembers = new TreeMap<>();
+        for (NodeAddressMessage other : message.getOthersList()) {
+            otherMembers.put(
+                    name("goal.others.name", other.getName()),
+                    hostPort("goal.others.address", other.hasAddress(), other.getAddress()));
+        }
+        return new Goal(
+                nonNegative("goal.term", message.getTerm()),
+                nonNegative("goal.epoch", message.getEpoch()),
+                role(message.getRoleValue(), message.getRole()),
+                message.hasSource() ? hostPort("goal.source", true, message.getSource()) : null,
+                bounded("goal.up_to", message.getUpTo(), WireLimits.MAX_POSITION),
+                nonNegative("goal.lease_millis", message.getLeaseMillis()),
+                (int) nonNegative("goal.acknowledgers", message.getAcknowledgers()),
+                message.getAcknowledges(),
+                bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
+                peers(message.getPeers()),
+                bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
+                otherMembers,
+                stamp("goal.stamp", message.getStamp()));
+    }
+
+    /**
+     * Reads a peer's request for a lease.
+     *
+     * @throws WireException naming the first field that isn't as it must be
+     */
+    public static PeerLeaseRequest request(PeerRequestMessage message) throws WireException {
+        long lease = nonNegative("peer_request.lease_millis", message.getLeaseMillis());
+        if (lease > WireLimits.MAX_LEASE_MILLIS) {
+            throw new WireException("peer_request.lease_millis", lease, "at most " + WireLimits.MAX_LEASE_MILLIS);
+        }
+        return new PeerLeaseRequest(
+                name("peer_request.group", message.getGroup()),
+                name("peer_request.member", message.getMember()),
+                message.getSession(),
+                nonNegative("peer_request.round", message.getRound()),
+                nonNegative("peer_request.epoch", message.getEpoch()),
+                message.getOpen(),
+                lease);
+    }
+
+    /**
+     * Reads the answer to a peer's request for a lease.
+     *
+     * @throws WireException naming the first field that isn't as it must be
+     */
+    public static PeerLeaseResponse response(PeerAnswerMessage message) throws WireException {
+        return new PeerLeaseResponse(
+                name("peer_answer.member", message.getMember()),
+                message.getSession(),
+                nonNegative("peer_answer.round", message.getRound()),
+                nonNegative("peer_answer.epoch", message.getEpoch()),
+                message.getGranted(),
+                bounded("peer_answer.reason", message.getReason(), WireLimits.MAX_TEXT));
+    }
+
+    private static PeerLeaseStatus peerLeaseStatus(PeeringMessage message) throws WireException {
+        List<String> list = message.getListList();
+        checkPeerCount("sighting.peering.list", list.size());
+        for (String member : list) {
+            name("sighting.peering.list", member);
+        }
+        return new PeerLeaseStatus(
+                message.hasAgent() ? hostPort("sighting.peering.agent", true, message.getAgent()) : null,
+                list,
+                nonNegative("sighting.peering.remembered_epoch", message.getRememberedEpoch()),
+                message.getPromised(),
+                nonNegativeOrUnknown("sighting.peering.asked_millis", message.getAskedMillis()),
+                stamp("sighting.peering.stamp", message.getStamp()));
+    }
+
+    private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {
+        return new EpochStamp(
+                message.getGroupId(),
+                nonNegative(field + ".epoch", message.getEpoch()),
+                nonNegative(field + ".revision", message.getRevision()),
+                message.getToken(),
+                message.getPrimary().isEmpty() ? "" : name(field + ".primary", message.getPrimary()));
+    }
+
+    private static WatchdogStatus watchdog(GuardMessage message) throws WireException {
+        return new WatchdogStatus(watchdogKind(message.getKindValue(), message.getKind()), (int)
+                nonNegative("sighting.guard.within_millis", message.getWithinMillis()));
+    }
+
+    private static PeerList peers(PeerListMessage message) throws WireException {
+        checkPeerCount("goal.peers", message.getPeersCount());
+        List<Peer> peers = new ArrayList<>();
+        for (PeerMessage peer : message.getPeersList()) {
+            peers.add(new Peer(
+                    name("goal.peers.member", peer.getMember()),
+                    hostPort("goal.peers.agent", peer.hasAgent(), peer.getAgent())));
+        }
+        return new PeerList(peers, message.getHold());
+    }
+
+    private static void checkPeerCount(String field, int count) throws WireException {
+        if (count > WireLimits.MAX_PEERS) {
+            throw new WireException(field, count + " members", "at most " + WireLimits.MAX_PEERS);
+        }
+    }
+
+    private String position(String field, PositionKind kind, String text) throws WireException {
+        bounded(field, text, WireLimits.MAX_POSITION);
+        int count = ranges(text);
+        if (count > WireLimits.MAX_RANGES) {
+            throw new WireException(field, count + " ranges", "at most " + WireLimits.MAX_RANGES);
+        }
+        ranges += count;
+        // Mostly the same as the field before, or as in the heartbeat before: parsing a long set is what costs.
+        if (kind != lastKind || !text.equals(lastText)) {
+            try {
+                lastPosition = kind.parse(text).toString();
+            } catch (IllegalArgumentException e) {
+                throw new WireException(field + ": " + e.getMessage());
+            }
+            lastKind = kind;
+            lastText = text;
+        }
+        return lastPosition;
+    }
+
+    /** Counts the colons and commas in a position. In every notation one of them comes before each range or part. */
+    private static int ranges(String text) {
+        int count = 0;
+        for (int i = 0; i < text.length(); i++) {
+            char next = text.charAt(i);
+            count += next == ':' || next == ',' ? 1 : 0;
+        }
+        return count;
+    }
+
+    private static HostPort hostPort(String field, boolean present, EndpointMessage message) throws WireException {
+        if (!present) {
+            throw new WireException(field, "missing", "given");
+        }
+        if (!HOST.matcher(message.getHost()).matches()) {
+            throw new WireException(field + ".host", message.getHost(), "a name or an address");
+        }
+        try {
+            return new HostPort(message.getHost(), message.getPort());
+        } catch (IllegalArgumentException e) {
+            throw new WireException(field + "." + e.getMessage());
+        }
+    }
+
+    private static PositionKind kind(int number, PositionKindMessage message) throws WireException {
+        return switch (message) {
+            case POSITION_MYSQL_GTID -> PositionKind.MYSQL_GTID;
+            case POSITION_MARIADB_GTID -> PositionKind.MARIADB_GTID;
+            case POSITION_REPLICATION_OFFSET -> PositionKind.REPLICATION_OFFSET;
+            case POSITION_STREAM_OFFSETS -> PositionKind.STREAM_OFFSETS;
+            case POSITION_UNSPECIFIED, UNRECOGNIZED ->
+                throw new WireException(
+                        "sighting.position_kind",
+                        number,
+                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets) or 4 (stream offsets)");
+        };
+    }
+
+    private static ServerState state(int number, StateMessage message) throws WireException {
+        return switch (message) {
+            case STATE_UNKNOWN -> ServerState.UNKNOWN;
+            case STATE_RUNNING -> ServerState.RUNNING;
+            case STATE_STARTING -> ServerState.STARTING;
+            case STATE_REFUSING -> ServerState.REFUSING;
+            case STATE_HUNG -> ServerState.HUNG;
+            case STATE_DEAD -> ServerState.DEAD;
+            case UNRECOGNIZED -> throw new WireException("sighting.state", number, "0 to 5");
+        };
+    }
+
+    private static TargetRole role(int number, RoleMessage message) throws WireException {
+        return switch (message) {
+            case ROLE_OBSERVE -> TargetRole.OBSERVE;
+            case ROLE_PRIMARY -> TargetRole.PRIMARY;
+            case ROLE_REPLICA -> TargetRole.REPLICA;
+            case ROLE_SEALED -> TargetRole.SEALED;
+            case ROLE_FENCED -> TargetRole.FENCED;
+            case ROLE_DRAINED -> TargetRole.DRAINED;
+            case ROLE_REBUILT -> TargetRole.REBUILT;
+            case ROLE_KILLED -> TargetRole.KILLED;
+            case UNRECOGNIZED -> throw new WireException("goal.role", number, "0 to 6");
+        };
+    }
+
+    private static WatchdogStatus.Kind watchdogKind(int number, GuardKindMessage message) throws WireException {
+        return switch (message) {
+            case GUARD_NONE -> WatchdogStatus.Kind.NONE;
+            case GUARD_WATCHDOG -> WatchdogStatus.Kind.WATCHDOG;
+            case GUARD_STOP_HOOK -> WatchdogStatus.Kind.STOP_HOOK;
+            case GUARD_LATE -> WatchdogStatus.Kind.LATE;
+            case GUARD_IN_TIME -> WatchdogStatus.Kind.IN_TIME;
+            case GUARD_ALWAYS -> WatchdogStatus.Kind.ALWAYS;
+            case UNRECOGNIZED -> throw new WireException("sighting.guard.kind", number, "0 to 5");
+        };
+    }
+
+    private static long nonNegative(String field, long value) throws WireException {
+        if (value < 0) {
+            throw new WireException(field, value, "0 or more");
+        }
+        return value;
+    }
+
+    private static long nonNegativeOrUnknown(String field, long value) throws WireException {
+        if (value < -1) {
+            throw new WireException(field, value, "0 or more, or -1 where unknown");
+        }
+        return value;
+    }
+
+    private static String name(String field, String text) throws WireException {
+        if (text.isEmpty()) {
+            throw new WireException(field, "empty", "1 to " + WireLimits.MAX_NAME + " characters");
+        }
+        String sanitized = bounded(field, text, WireLimits.MAX_NAME);
+        if (!sanitized.equals(text)) {
+            throw new WireException(field, "'" + sanitized + "'", "letters, digits and signs");
+        }
+        return text;
+    }
+
+    /** Checks a text's length. A text for people is also made safe for their terminals. */
+    private static String bounded(String field, String text, int maxLength) throws WireException {
+        if (text.length() > maxLength) {
+            throw new WireException(field, text.length() + " characters", "at most " + maxLength);
+        }
+        // Servers write positions in several lines.
+        return maxLength == WireLimits.MAX_POSITION ? text : TextSanitizer.sanitize(text);
+    }
+
+    private static ReplicaConnections replicas(ReplicaConnectionsMessage message) throws WireException {
+        String field = "sighting.replicas";
+        if (message.getConnectionsCount() > ReplicaConnections.MAX_CONNECTIONS) {
+            throw new WireException(
+                    field,
+                    message.getConnectionsCount() + " connections",
+                    "at most " + ReplicaConnections.MAX_CONNECTIONS);
+        }
+        List<ReplicaConnections.Connection> connections = new ArrayList<>();
+        for (NamedTextMessage connection : message.getConnectionsList()) {
+            connections.add(new ReplicaConnections.Connection(
+                    bounded(field, connection.getName(), WireLimits.MAX_NAME),
+                    bounded(field, connection.getText(), WireLimits.MAX_NAME)));
+        }
+        return ReplicaConnections.of(
+                (int) nonNegative(field + ".acknowledging", message.getAcknowledging()), connections);
+    }
+
+    private static List<String> messages(String field, List<String> texts) throws WireException {
+        if (texts.size() > WireLimits.MAX_LIST_SIZE) {
+            throw new WireException(field, texts.size() + " sentences", "at most " + WireLimits.MAX_LIST_SIZE);
+        }
+        List<String> sanitized = new ArrayList<>();
+        for (String text : texts) {
+            sanitized.add(bounded(field, text, WireLimits.MAX_TEXT));
+        }
+        return sanitized;
+    }
+}

@@ -1,0 +1,413 @@
+package org.haarbiter.common.protocol;
+
+import java.util.List;
+import java.util.function.Consumer;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Translates words to wire messages. Sentences for people are cut to {@link WireLimits}, since a long error text must not keep a
+ * sighting from being heard. Anything else that is too long is refused by the {@link MessageDecoder} at the other end.
+ * Stateless; for any thread.
+ */
+public final class MessageEncoder {
+    private static final LinkFrame PING =
+            newFrame().setPing(PingMessage.getDefaultInstance()).build();
+    private static final LinkFrame PONG = pong(false);
+    private static final LinkFrame BASE_MISSING = pong(true);
+
+    private MessageEncoder() {}
+
+    /** The question whether the other end is there. */
+    public static LinkFrame ping() {
+        return PING;
+    }
+
+    /** The answer to a ping. */
+    public static LinkFrame pong() {
+        return PONG;
+    }
+
+    /** The heartbeat's frame. */
+    public static LinkFrame frame(Heartbeat heartbeat) {
+        return newFrame()
+                .setHeartbeat(HeartbeatMessage.newBuilder()
+                        .setSession(heartbeat.session())
+                        .setSequence(heartbeat.sequence())
+                        .setLookAnswered(heartbeat.probedAfterSequence())
+                        .setSighting(encode(heartbeat.report())))
+                .build();
+    }
+
+    /**
+     * The brief frame of a heartbeat, which holds only its figures.
+     *
+     * @param base the heartbeat that was last sent whole on this connection
+     * @return null if the heartbeat says anything else than its basis, and must be sent whole
+     */
+    public static @Nullable LinkFrame delta(Heartbeat heartbeat, Heartbeat base) {
+        MemberReport report = heartbeat.report();
+        if (heartbeat.session() != base.session() || !report.equalsIgnoringProgress(base.report())) {
+            return null;
+        }
+        BriefMessage.Builder message = BriefMessage.newBuilder()
+                .setBasis(base.sequence())
+                .setSequence(heartbeat.sequence())
+                .setLookAnswered(heartbeat.probedAfterSequence())
+                .setReceived(report.received())
+                .setLagMillis(report.lagMillis())
+                .setSourceHeardMillis(report.sourceLastSeenMillis())
+                .setWaitingMillis(report.waitingMillis())
+                .setAskedMillis(report.peerLeaseStatus().lastRequestMillis());
+        if (!report.applied().equals(report.received())) {
+            message.setApplied(report.applied());
+        }
+        return newFrame().setBrief(message).build();
+    }
+
+    /**
+     * The brief frame of an answer.
+     *
+     * @param base the answer that was last sent whole on this connection
+     * @return null if the answer says anything else than its basis, and must be sent whole
+     */
+    public static @Nullable LinkFrame delta(HeartbeatResponse response, HeartbeatResponse base) {
+        return response.session() == base.session() && response.goal().equalsIgnoringPosition(base.goal())
+                ? newFrame()
+                        .setBriefAnswer(BriefAnswerMessage.newBuilder()
+                                .setSequence(response.sequence())
+                                .setPrimaryPosition(response.goal().primaryPosition()))
+                        .build()
+                : null;
+    }
+
+    /** The answer to a brief heartbeat whose basis wasn't read. */
+    public static LinkFrame baseMissing() {
+        return BASE_MISSING;
+    }
+
+    /** The answer's frame. */
+    public static LinkFrame frame(HeartbeatResponse response) {
+        return newFrame()
+                .setAnswer(AnswerMessage.newBuilder()
+                        .setSession(response.session())
+                        .setSequence(response.sequence())
+                        .setGoal(encode(response.goal())))
+                .build();
+    }
+
+    /** The request's frame. */
+    public static LinkFrame frame(PeerLeaseRequest request) {
+        return newFrame()
+                .setPeerRequest(PeerRequestMessage.newBuilder()
+                        .setGroup(request.group())
+                        .setMember(request.member())
+                        .setSession(request.session())
+                        .setRound(request.round())
+                        .setEpoch(request.epoch())
+                        .setOpen(request.writable())
+                        .setLeaseMillis(request.leaseMillis()))
+                .build();
+    }
+
+    /** The frame of the answer to a peer's request. */
+    public static LinkFrame frame(PeerLeaseResponse response) {
+        return newFrame()
+                .setPeerAnswer(PeerAnswerMessage.newBuilder()
+                        .setMember(response.member())
+                        .setSession(response.session())
+                        .setRound(response.round())
+                        .setEpoch(response.epoch())
+                        .setGranted(response.granted())
+                        .setReason(truncate(response.reason())))
+                .build();
+    }
+
+    private static PeeringMessage encode(PeerLeaseStatus peerLeaseStatus) {
+        PeeringMessage.Builder message = PeeringMessage.newBuilder()
+                .addAllList(peerLeaseStatus.peerNames())
+                .setRememberedEpoch(peerLeaseStatus.persistedEpoch())
+                .setPromised(peerLeaseStatus.leaseGranted())
+                .setAskedMillis(peerLeaseStatus.lastRequestMillis())
+                .setStamp(encode(peerLeaseStatus.stamp()));
+        HostPort agent = peerLeaseStatus.agent();
+        if (agent != null) {
+            message.setAgent(encode(agent));
+        }
+        return message.build();
+    }
+
+    private static EpochStampMessage encode(EpochStamp stamp) {
+        return EpochStampMessage.newBuilder()
+                .setGroupId(stamp.groupId())
+                .setEpoch(stamp.epoch())
+                .setRevision(stamp.revision())
+                .setToken(stamp.token())
+                .setPrimary(stamp.primary())
+                .build();
+    }
+
+    private static PeerListMessage encode(PeerList list) {
+        PeerListMessage.Builder message = PeerListMessage.newBuilder().setHold(list.leaseEnabled());
+        for (Peer peer : list.peers()) {
+            message.addPeers(PeerMessage.newBuilder().setMember(peer.member()).setAgent(encode(peer.agent())));
+        }
+        return message.build();
+    }
+
+    private static GuardMessage encode(WatchdogStatus watchdog) {
+        return GuardMessage.newBuilder()
+                .setKind(encode(watchdog.kind()))
+                .setWithinMillis(watchdog.withinMillis())
+                .build();
+    }
+
+    private static SightingMessage encode(MemberReport report) {
+        SightingMessage.Builder message = SightingMessage.newBuilder()
+                .setGroup(report.group())
+                .setMember(report.member())
+                .setSite(report.site())
+                .setEngine(report.engine())
+                .setPositionKind(encode(report.positionKind()))
+                .setAddress(encode(report.address()))
+                .setState(encode(report.state()))
+                .setDetail(truncate(report.detail()))
+                .setInstance(report.instance())
+                .setServerId(report.serverId())
+                .setVersion(report.version())
+                .setWritable(report.writable())
+                .setReceiving(report.receiving())
+                .setApplying(report.applying())
+                .setReceived(report.received())
+                .setApplied(report.applied())
+                .setLagMillis(report.lagMillis())
+                .setSourceHeardMillis(report.sourceLastSeenMillis())
+                .setAcceptedTerm(report.acceptedTerm())
+                .setAcceptedEpoch(report.acceptedEpoch())
+                .setSealedEpoch(report.sealedEpoch())
+                .setFencedEpoch(report.fencedEpoch())
+                .setOpenEpoch(report.writableEpoch())
+                .setAcknowledgers(report.syncReplicas())
+                .setAcknowledgersRequired(report.requiredAcks())
+                .setWaitingMillis(report.waitingMillis())
+                .setHistoryComplete(report.historyComplete())
+                .setPriority(report.priority())
+                .setPeering(encode(report.peerLeaseStatus()))
+                .setUnconfirmedStart(report.data().unconfirmedStart())
+                .setRebuilding(report.rebuilding())
+                .setSurplus(truncate(report.errantTransactions()))
+                .setGuard(encode(report.watchdog()))
+                .setFitness(encode(report.eligibility()));
+        if (report.ackStatus().replicas().known()) {
+            message.setReplicas(encode(report.ackStatus().replicas()));
+        }
+        HostPort source = report.source();
+        if (source != null) {
+            message.setSource(encode(source));
+        }
+        ClusterNode node = report.node();
+        if (node != null) {
+            message.setNode(encode(node));
+        }
+        addProblems(report.problems(), message::addProblems);
+        return message.build();
+    }
+
+    private static FitnessMessage encode(Eligibility eligibility) {
+        FitnessMessage.Builder message = FitnessMessage.newBuilder()
+                .setPurged(eligibility.purged())
+                .setLostMillisAndOne(eligibility.lostMillis() + 1)
+                .setEmpty(eligibility.empty())
+                .setPriorPosition(eligibility.prior().position())
+                .setPriorSlack(eligibility.prior().slack())
+                .setPriorRolledBack(eligibility.prior().rolledBack())
+                .setRefusesReaders(eligibility.rejectsReads());
+        if (!eligibility.config().equals(ConfigSnapshot.UNKNOWN)) {
+            message.setSetup(encode(eligibility.config()));
+        }
+        addProblems(eligibility.blockers(), message::addObstacles);
+        eligibility
+                .connectivityFailures()
+                .forEach((member, failure) -> message.addUnreached(UnreachedMessage.newBuilder()
+                        .setMember(member)
+                        .setReason(truncate(failure.reason()))
+                        .setRefused(failure.rejected())));
+        return message.build();
+    }
+
+    private static SetupMessage encode(ConfigSnapshot config) {
+        SetupMessage.Builder message = SetupMessage.newBuilder().setKind(config.kind());
+        config.accounts().forEach((name, digest) -> message.addAccounts(namedText(truncate(name), digest)));
+        config.settings().forEach((name, value) -> message.addSettings(namedText(name, truncate(value))));
+        return message.build();
+    }
+
+    /** The clients choose these texts, so they are cut to what the reader accepts. */
+    private static ReplicaConnectionsMessage encode(ReplicaConnections replicas) {
+        ReplicaConnectionsMessage.Builder message =
+                ReplicaConnectionsMessage.newBuilder().setAcknowledging(replicas.syncReplicas());
+        for (ReplicaConnections.Connection connection : replicas.connections()) {
+            message.addConnections(namedText(
+                    TextSanitizer.truncate(connection.serverId(), WireLimits.MAX_NAME),
+                    TextSanitizer.truncate(connection.address(), WireLimits.MAX_NAME)));
+        }
+        return message.build();
+    }
+
+    private static NamedTextMessage namedText(String name, String text) {
+        return NamedTextMessage.newBuilder().setName(name).setText(text).build();
+    }
+
+    /** Passes each problem to the consumer as a message. If there are too many problems, the least severe ones are left out. */
+    public static void addProblems(List<Problem> problems, Consumer<ProblemMessage> consumer) {
+        List<Problem> sent = problems.size() <= WireLimits.MAX_LIST_SIZE
+                ? problems
+                : problems.stream()
+                        .sorted(Problem.WORST_FIRST)
+                        .limit(WireLimits.MAX_LIST_SIZE)
+                        .toList();
+        for (Problem problem : sent) {
+            consumer.accept(ProblemMessage.newBuilder()
+                    .setCode(problem.code().name())
+                    .setSeverity(encode(problem.severity()))
+                    .setMessage(TextSanitizer.truncate(problem.message(), WireLimits.MAX_PROBLEM_TEXT))
+                    .setRemedy(TextSanitizer.truncate(problem.remedy(), WireLimits.MAX_PROBLEM_TEXT))
+                    .build());
+        }
+    }
+
+    private static SeverityMessage encode(Severity severity) {
+        return switch (severity) {
+            case INFO -> SeverityMessage.SEVERITY_INFO;
+            case WARNING -> SeverityMessage.SEVERITY_WARNING;
+            case CRITICAL -> SeverityMessage.SEVERITY_CRITICAL;
+        };
+    }
+
+    private static void addTexts(List<String> texts, Consumer<String> consumer) {
+        for (String text : texts.subList(0, Math.min(texts.size(), WireLimits.MAX_LIST_SIZE))) {
+            consumer.accept(truncate(text));
+        }
+    }
+
+    private static ClusterNodeMessage encode(ClusterNode node) {
+        ClusterNodeMessage.Builder message = ClusterNodeMessage.newBuilder()
+                .setName(node.name())
+                .setTerm(node.term())
+                .setCluster(node.cluster());
+        node.nodes()
+                .forEach((name, address) -> message.addNodes(
+                        NodeAddressMessage.newBuilder().setName(name).setAddress(encode(address))));
+        addTexts(node.stats(), message::addFigures);
+        return message.build();
+    }
+
+    private static GoalMessage encode(Goal goal) {
+        GoalMessage.Builder message = GoalMessage.newBuilder()
+                .setTerm(goal.term())
+                .setEpoch(goal.epoch())
+                .setRole(encode(goal.role()))
+                .setUpTo(goal.targetPosition())
+                .setLeaseMillis(goal.leaseMillis())
+                .setAcknowledgers(goal.requiredAcks())
+                .setAcknowledges(goal.sendsAcks())
+                .setPrimaryPosition(goal.primaryPosition())
+                .setPeers(encode(goal.peers()))
+                .setReason(truncate(goal.reason()))
+                .setStamp(encode(goal.stamp()));
+        goal.otherMembers()
+                .forEach((member, address) -> message.addOthers(
+                        NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
+        HostPort source = goal.source();
+        if (source != null) {
+            message.setSource(encode(source));
+        }
+        return message.build();
+    }
+
+    private static EndpointMessage encode(HostPort endpoint) {
+        return EndpointMessage.newBuilder()
+                .setHost(endpoint.host())
+                .setPort(endpoint.port())
+                .build();
+    }
+
+    private static StateMessage encode(ServerState state) {
+        return switch (state) {
+            case UNKNOWN -> StateMessage.STATE_UNKNOWN;
+            case RUNNING -> StateMessage.STATE_RUNNING;
+            case STARTING -> StateMessage.STATE_STARTING;
+            case REFUSING -> StateMessage.STATE_REFUSING;
+            case HUNG -> StateMessage.STATE_HUNG;
+            case DEAD -> StateMessage.STATE_DEAD;
+        };
+    }
+
+    private static RoleMessage encode(TargetRole role) {
+        return switch (role) {
+            case OBSERVE -> RoleMessage.ROLE_OBSERVE;
+            case PRIMARY -> RoleMessage.ROLE_PRIMARY;
+            case REPLICA -> RoleMessage.ROLE_REPLICA;
+            case SEALED -> RoleMessage.ROLE_SEALED;
+            case FENCED -> RoleMessage.ROLE_FENCED;
+            case DRAINED -> RoleMessage.ROLE_DRAINED;
+            case REBUILT -> RoleMessage.ROLE_REBUILT;
+            case KILLED -> RoleMessage.ROLE_KILLED;
+        };
+    }
+
+    private static GuardKindMessage encode(WatchdogStatus.Kind kind) {
+        return switch (kind) {
+            case NONE -> GuardKindMessage.GUARD_NONE;
+            case WATCHDOG -> GuardKindMessage.GUARD_WATCHDOG;
+            case STOP_HOOK -> GuardKindMessage.GUARD_STOP_HOOK;
+            case LATE -> GuardKindMessage.GUARD_LATE;
+            case IN_TIME -> GuardKindMessage.GUARD_IN_TIME;
+            case ALWAYS -> GuardKindMessage.GUARD_ALWAYS;
+        };
+    }
+
+    private static PositionKindMessage encode(PositionKind kind) {
+        return switch (kind) {
+            case MYSQL_GTID -> PositionKindMessage.POSITION_MYSQL_GTID;
+            case MARIADB_GTID -> PositionKindMessage.POSITION_MARIADB_GTID;
+            case REPLICATION_OFFSET -> PositionKindMessage.POSITION_REPLICATION_OFFSET;
+            case STREAM_OFFSETS -> PositionKindMessage.POSITION_STREAM_OFFSETS;
+        };
+    }
+
+    private static String truncate(String message) {
+        return TextSanitizer.truncate(message, WireLimits.MAX_TEXT);
+    }
+
+    private static LinkFrame.Builder newFrame() {
+        return LinkFrame.newBuilder().setFormatVersion(FormatVersion.CURRENT);
+    }
+
+    private static LinkFrame pong(boolean baseMissing) {
+        return newFrame()
+                .setPong(PongMessage.newBuilder().setLacksBasis(baseMissing))
+                .build();
+    }
+}

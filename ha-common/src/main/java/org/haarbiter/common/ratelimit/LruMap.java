@@ -1,0 +1,27 @@
+package org.haarbiter.common.ratelimit;
+
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** A value for each of the senders that were asked about last. For any thread. */
+public final class LruMap<K, V> {
+    private final int maxSize;
+    private final Map<K, V> values = new LinkedHashMap<>(16, 0.75f, true);
+
+    public LruMap(int maxSize) {
+        this.maxSize = maxSize;
+    }
+
+    /** The sender's value; a first one if the sender is new, or was forgotten. */
+    public synchronized V getOrCreate(K key, Supplier<V> factory) {
+        V value = values.computeIfAbsent(key, ignored -> factory.get());
+        if (values.size() > maxSize) {
+            Iterator<V> oldest = values.values().iterator();
+            oldest.next();
+            oldest.remove();
+        }
+        return value;
+    }
+}

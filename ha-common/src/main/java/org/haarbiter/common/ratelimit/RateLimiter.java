@@ -1,0 +1,53 @@
+package org.haarbiter.common.ratelimit;
+
+/**
+ * Limits the requests of each address, or of each certificate's owner: a burst, and a rate per second from then on. Remembers a
+ * bounded number of senders, and first forgets the sender that was quiet longest. For any thread.
+ */
+public final class RateLimiter {
+    private static final int MAX_SENDERS = 10_000;
+    private static final double NANOS_PER_SECOND = 1e9;
+
+    /** The allowance of one sender. For any thread. */
+    public static final class TokenBucket {
+        private final int burst;
+        private final int perSecond;
+        private double tokens;
+        private long refilledNanos;
+
+        public TokenBucket(int burst, int perSecond, long nowNanos) {
+            this.burst = burst;
+            this.perSecond = perSecond;
+            this.tokens = burst;
+            this.refilledNanos = nowNanos;
+        }
+
+        /** True if the request may be served. A heavy one may overdraw the allowance, which later ones then wait for. */
+        public synchronized boolean tryAcquire(int weight, long nowNanos) {
+            long elapsed = Math.max(0, nowNanos - refilledNanos);
+            tokens = Math.min(burst, tokens + elapsed / NANOS_PER_SECOND * perSecond);
+            refilledNanos += elapsed;
+            if (tokens < 1) {
+                return false;
+            }
+            tokens -= weight;
+            return true;
+        }
+    }
+
+    private final int burst;
+    private final int perSecond;
+    private final LruMap<String, TokenBucket> buckets = new LruMap<>(MAX_SENDERS);
+
+    /** Creates a limit; {@code burst} and {@code perSecond} are 1 or more. */
+    public RateLimiter(int burst, int perSecond) {
+        this.burst = burst;
+        this.perSecond = perSecond;
+    }
+
+    /** Counts one more request of this address; false if it exceeds the limit. {@code nowNanos} is monotonic. */
+    public boolean tryAcquire(String address, long nowNanos) {
+        return buckets.getOrCreate(address, () -> new TokenBucket(burst, perSecond, nowNanos))
+                .tryAcquire(1, nowNanos);
+    }
+}

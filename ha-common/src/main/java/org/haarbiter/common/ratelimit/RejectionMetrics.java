@@ -1,0 +1,35 @@
+package org.haarbiter.common.ratelimit;
+
+import io.prometheus.client.Collector;
+import io.prometheus.client.CounterMetricFamily;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** Gives Prometheus the refusals of a process's ports; a master's DNS server has metrics of its own. Any thread. */
+public final class RejectionMetrics extends Collector {
+    private final Supplier<List<ConnectionLimits>> ports;
+
+    /**
+     * Creates a collector for these ports.
+     *
+     * @param ports asked anew at each collection
+     */
+    public RejectionMetrics(Supplier<List<ConnectionLimits>> ports) {
+        this.ports = ports;
+    }
+
+    @Override
+    public List<MetricFamilySamples> collect() {
+        CounterMetricFamily rejected = new CounterMetricFamily(
+                "ha_refused",
+                "what the ports refused (of masters agents, raft, sentinel and admin; of agents agents, metrics, health and copies): connections (too many), rate (too much in a short time), protocol (malformed, too long, no or a wrong certificate), access (who asks isn't known or may not do that)",
+                List.of("port", "reason"));
+        for (ConnectionLimits port : ports.get()) {
+            for (Map.Entry<String, Long> count : port.rejections().entrySet()) {
+                rejected.addMetric(List.of(port.port(), count.getKey()), count.getValue());
+            }
+        }
+        return List.of(rejected);
+    }
+}

@@ -1,0 +1,5 @@
+/** Limits on connections, requests and log messages. */
+@NullMarked
+package org.haarbiter.common.ratelimit;
+
+import org.jspecify.annotations.NullMarked;

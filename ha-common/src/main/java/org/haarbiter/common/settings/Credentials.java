@@ -1,0 +1,65 @@
+package org.haarbiter.common.settings;
+
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+
+/**
+ * A user of the database server. Printed without the password.
+ *
+ * @param user not empty
+ * @param password not empty
+ */
+public record Credentials(String user, String password) {
+    /** Matches an unquoted value that YAML cuts off at a word beginning with #. A real comment has a blank after the #. */
+    private static final Pattern TRUNCATED_BY_COMMENT =
+            Pattern.compile("^\\s*(?:user|password):\\s+(?:[^'\"#\\s].*\\s)?#\\S");
+
+    /**
+     * Reads {@code user: NAME} and {@code password: TEXT} from a YAML file of their own.
+     *
+     * @throws SettingsException where the file can't be read, somebody but its owner may read it, or a line is wrong
+     */
+    public static Credentials read(Path file) {
+        OwnerOnlyFile.check(file);
+        String quoteHint = " (put it in single quotes, and write each single quote in it twice)";
+        int lineNumber = 0;
+        for (String line : SettingsReader.readContent(file).split("\n", -1)) {
+            lineNumber++;
+            if (TRUNCATED_BY_COMMENT.matcher(line).find()) {
+                throw new SettingsException(
+                        file + ":" + lineNumber
+                                + ": YAML takes what follows ' #' for a comment, and not for a part of the value"
+                                + quoteHint,
+                        null);
+            }
+        }
+        SettingsReader reader;
+        try {
+            reader = SettingsReader.file(file);
+        } catch (SettingsException e) {
+            if (!(e.getCause() instanceof MarkedYamlEngineException marked)) {
+                throw e;
+            }
+            int line = marked.getProblemMark().map(mark -> mark.getLine() + 1).orElse(1);
+            throw new SettingsException(
+                    file + ":" + line + ": the value has a character that means something else in YAML" + quoteHint, e);
+        }
+        return reader.read(root -> new Credentials(root.string("user"), root.secret("password")));
+    }
+
+    /** Reads the file that a setting names. A file that can't be used is a mistake of that setting. */
+    public static Credentials read(SettingsSection section, String key, Path file) {
+        try {
+            return read(file);
+        } catch (SettingsException e) {
+            section.check(false, key, file, "must hold 'user' and 'password': " + e.getMessage());
+            return new Credentials("?", "?");
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "Credentials[user=" + user + "]";
+    }
+}

@@ -1,0 +1,64 @@
+package org.haarbiter.common.settings;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.EnumSet;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Reads files that hold secrets, and only if nobody but the owner can read them. */
+public final class OwnerOnlyFile {
+    private static final Logger LOG = LoggerFactory.getLogger(OwnerOnlyFile.class);
+    private static final Set<PosixFilePermission> OWNER_PERMISSIONS =
+            EnumSet.of(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
+
+    private static final Set<PosixFilePermission> OTHERS_PERMISSIONS = EnumSet.of(
+            PosixFilePermission.OTHERS_READ, PosixFilePermission.OTHERS_WRITE, PosixFilePermission.OTHERS_EXECUTE);
+
+    private OwnerOnlyFile() {}
+
+    /** Restricts a file or directory to its owner and group. This is for paths that an operator created. */
+    public static void removeWorldAccess(Path path) {
+        try {
+            Set<PosixFilePermission> permissions = EnumSet.copyOf(Files.getPosixFilePermissions(path));
+            if (permissions.removeAll(OTHERS_PERMISSIONS)) {
+                Files.setPosixFilePermissions(path, permissions);
+                LOG.info("{}: others may not read it any more", path);
+            }
+        } catch (IOException e) {
+            LOG.warn("{}: others can read it (chmod o= {}): {}", path, path, e.toString());
+        }
+    }
+
+    /**
+     * Reads the file in UTF-8. Of a symbolic link, the target's permissions count.
+     *
+     * @throws SettingsException where the file is missing, can't be read, or somebody but its owner may read it
+     */
+    public static String read(Path file) {
+        check(file);
+        return SettingsReader.readContent(file);
+    }
+
+    static void check(Path file) {
+        Set<PosixFilePermission> permissions;
+        try {
+            permissions = Files.getPosixFilePermissions(file);
+        } catch (NoSuchFileException e) {
+            throw new SettingsException(file + ": not found (must be a file that only its owner can read)", e);
+        } catch (IOException e) {
+            throw new SettingsException(file + ": its permissions can't be read (" + e + ")", e);
+        }
+        if (!OWNER_PERMISSIONS.containsAll(permissions)) {
+            throw new SettingsException(
+                    file + ": permissions " + PosixFilePermissions.toString(permissions)
+                            + " (must be rw------- or r--------: it holds a secret; run: chmod 600 " + file + ")",
+                    null);
+        }
+    }
+}

@@ -1,0 +1,475 @@
+package org.haarbiter.common.settings;
+
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.common.ScalarStyle;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.NodeTuple;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+import org.snakeyaml.engine.v2.nodes.Tag;
+
+/**
+ * One mapping of a settings file. A key that is asked for is known; any other is reported. A value that is wrong or
+ * missing is noted, and some legal value is given in its stead; {@link SettingsReader#finish} then throws. Where a
+ * method takes a fallback, it stands for an absent key and isn't checked. For one thread.
+ */
+public final class SettingsSection {
+    /** Group, member and site names: they stand in file names, metrics and DNS records. */
+    public static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
+
+    static final String NAME_EXPECTED = "1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or digit";
+
+    private static final String NO_UNDERSCORE = "must not contain '_': it becomes part of DNS names";
+
+    private static final Pattern ANY_TEXT = Pattern.compile("(?s).+");
+
+    static final String HOST_PORT_EXPECTED = "HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS]";
+
+    private record Entry(Node value, int line) {}
+
+    private final SettingsReader reader;
+    private final String prefix;
+    private final int line;
+    private final boolean present;
+    private final Map<String, Entry> entries = new LinkedHashMap<>();
+    private final Set<String> knownKeys = new LinkedHashSet<>();
+
+    SettingsSection(SettingsReader reader, String prefix, @Nullable MappingNode node, int line) {
+        this.reader = reader;
+        this.prefix = prefix;
+        this.line = line;
+        this.present = node != null;
+        reader.add(this);
+        for (NodeTuple tuple : node == null ? List.<NodeTuple>of() : node.getValue()) {
+            int keyLine = SettingsReader.lineOf(tuple.getKeyNode(), line);
+            if (!(tuple.getKeyNode() instanceof ScalarNode key)) {
+                reader.addError(keyLine, prefix + "?", "the key is a list or a mapping (must be a word)");
+                continue;
+            }
+            Entry earlier = entries.putIfAbsent(key.getValue(), new Entry(tuple.getValueNode(), keyLine));
+            if (earlier != null) {
+                errorAt(
+                        keyLine,
+                        key.getValue(),
+                        "given twice (must be given once; it stands in line " + earlier.line + " too)");
+            }
+        }
+    }
+
+    /** The reason why this isn't a valid group name, as a sentence with the name; null if it is valid. */
+    public static @Nullable String groupNameError(String name) {
+        if (!NAME.matcher(name).matches()) {
+            return "'" + name + "' (must be " + NAME_EXPECTED + ")";
+        }
+        // BIND refuses addresses at names with an underscore.
+        return name.indexOf('_') < 0 ? null : "'" + name + "' (" + NO_UNDERSCORE + ")";
+    }
+
+    /** True where this section stands in the file, even if empty of known keys. */
+    public boolean isPresent() {
+        KeyRecorder recorder = reader.recorder();
+        return recorder == null ? present : recorder.has(prefix.substring(0, Math.max(0, prefix.length() - 1)));
+    }
+
+    /** True where the key stands in the file. It counts as known from now on. */
+    public boolean has(String key) {
+        knownKeys.add(key);
+        KeyRecorder recorder = reader.recorder();
+        return recorder == null ? entries.containsKey(key) : recorder.has(prefix + key);
+    }
+
+    /** A required text, which must not be empty. */
+    public String string(String key) {
+        return string(key, ANY_TEXT, "a text");
+    }
+
+    /** A text that must be given and match as a whole. */
+    public String string(String key, Pattern pattern, String expected) {
+        return required(key, "?", expected, matching(pattern));
+    }
+
+    /** An optional text, which must not be empty if it is given. */
+    public String string(String key, String fallback) {
+        return string(key, fallback, ANY_TEXT, "a text");
+    }
+
+    /** A text that may be left out, and must match as a whole where it is given. */
+    public String string(String key, String fallback, Pattern pattern, String expected) {
+        return optional(key, fallback, expected, matching(pattern));
+    }
+
+    /** A group's, member's or site's name; see {@link #NAME}. */
+    public String name(String key) {
+        return string(key, NAME, NAME_EXPECTED);
+    }
+
+    /** The name of a group; see {@link #groupNameError}. */
+    public String groupName(String key) {
+        String name = name(key);
+        check(name.indexOf('_') < 0, key, name, NO_UNDERSCORE);
+        return name;
+    }
+
+    /** A name that may be left out. */
+    public String name(String key, String fallback) {
+        return string(key, fallback, NAME, NAME_EXPECTED);
+    }
+
+    /** A text that must be given and that no message quotes. */
+    public String secret(String key) {
+        Node node = find(key, "a text", null);
+        if (node instanceof ScalarNode scalar && !scalar.getValue().isEmpty()) {
+            return scalar.getValue();
+        }
+        error(key, node == null ? "missing (must be given)" : "(must be a text, not empty)");
+        return "?";
+    }
+
+    /** A whole number that must be given, {@code min} to {@code max}. */
+    public int intAt(String key, int min, int max) {
+        return (int) longAt(key, min, max);
+    }
+
+    /** A whole number, {@code min} to {@code max}. */
+    public int intAt(String key, int fallback, int min, int max) {
+        return (int) longAt(key, fallback, min, max);
+    }
+
+    /** A whole number that must be given, {@code min} to {@code max}. */
+    public long longAt(String key, long min, long max) {
+        return required(key, min, range(min, max), number(min, max));
+    }
+
+    /** A whole number, {@code min} to {@code max}. */
+    public long longAt(String key, long fallback, long min, long max) {
+        return optional(key, fallback, range(min, max), number(min, max));
+    }
+
+    /** {@code true} or {@code false}. */
+    public boolean flag(String key, boolean fallback) {
+        return optional(key, fallback, "true or false", text -> switch (text) {
+            case "true" -> true;
+            case "false" -> false;
+            default -> null;
+        });
+    }
+
+    /** A constant that must be given, written in kebab-case. */
+    public <E extends Enum<E>> E oneOf(String key, Class<E> type) {
+        E[] constants = type.getEnumConstants();
+        return required(key, constants[0], "one of " + joinNames(constants), constant(constants));
+    }
+
+    /** A constant, written in kebab-case. */
+    public <E extends Enum<E>> E oneOf(String key, E fallback) {
+        E[] constants = fallback.getDeclaringClass().getEnumConstants();
+        return optional(key, fallback, "one of " + joinNames(constants), constant(constants));
+    }
+
+    /** {@code HOST:PORT} that must be given. */
+    public HostPort hostPort(String key) {
+        return required(key, new HostPort("unknown", 1), HOST_PORT_EXPECTED, SettingsSection::toHostPort);
+    }
+
+    /** {@code HOST:PORT}. */
+    public HostPort hostPort(String key, HostPort fallback) {
+        return optional(key, fallback, HOST_PORT_EXPECTED, SettingsSection::toHostPort);
+    }
+
+    /** A list of {@code HOST:PORT} without repetition, {@code min} to {@code max} long; empty where absent and min is 0. */
+    public List<HostPort> hostPorts(String key, int min, int max) {
+        return list(key, min, max, HOST_PORT_EXPECTED, SettingsSection::toHostPort);
+    }
+
+    /** A list of texts without repetition, {@code min} to {@code max} long; empty where absent and min is 0. */
+    public List<String> strings(String key, int min, int max, Pattern pattern, String expected) {
+        return list(key, min, max, expected, matching(pattern));
+    }
+
+    /** A path that must be given; a relative one counts from the directory of the settings file. */
+    public Path path(String key) {
+        return required(key, Path.of("?"), "a path of a file", this::toPath);
+    }
+
+    /** A path; a relative one counts from the directory of the settings file. The fallback is taken as it is. */
+    public Path path(String key, Path fallback) {
+        return optional(key, fallback, "a path of a file", this::toPath);
+    }
+
+    /** A mapping of texts, in the order of the file; empty where absent. */
+    public Map<String, String> stringMap(String key) {
+        SettingsSection section = section(key);
+        Map<String, String> map = new LinkedHashMap<>();
+        section.names().forEach(name -> map.put(name, section.string(name)));
+        return Collections.unmodifiableMap(map);
+    }
+
+    /** A nested mapping; without any key where absent, so that what must be given in it is reported as missing. */
+    public SettingsSection section(String key) {
+        KeyRecorder recorder = reader.recorder();
+        if (recorder != null) {
+            recorder.section(prefix + key);
+        }
+        Node node = find(key);
+        return node == null ? new SettingsSection(reader, prefix + key + ".", null, line) : nested(key, node);
+    }
+
+    /** Nested mappings by name, in the order of the file; empty where absent. */
+    public Map<String, SettingsSection> sectionMap(String key) {
+        return sectionMap(key, name -> null);
+    }
+
+    /**
+     * Nested mappings by name, in the order of the file; empty where absent. Each key must be a valid name.
+     *
+     * @param validator gives what is wrong with a name, such as {@code 'a b' (must be ...)}; null for a valid name
+     */
+    public Map<String, SettingsSection> sectionMap(String key, Function<String, @Nullable String> validator) {
+        SettingsSection section = section(key);
+        Map<String, SettingsSection> map = new LinkedHashMap<>();
+        section.names().forEach(name -> {
+            String error = validator.apply(name);
+            if (error != null) {
+                section.error(name, error);
+            }
+            map.put(name, section.section(name));
+        });
+        return Collections.unmodifiableMap(map);
+    }
+
+    /** A list of mappings, in the order of the file; empty where absent. */
+    public List<SettingsSection> sections(String key) {
+        Node node = find(key);
+        List<SettingsSection> list = new ArrayList<>();
+        if (reader.recorder() != null) {
+            list.add(new SettingsSection(reader, prefix + key + "[].", null, line));
+        } else if (node instanceof SequenceNode sequence) {
+            for (Node element : sequence.getValue()) {
+                list.add(nested(key + "[" + list.size() + "]", element));
+            }
+        } else if (node != null) {
+            error(key, describe(node) + "(must be a list of mappings)");
+        }
+        return List.copyOf(list);
+    }
+
+    /**
+     * Notes a mistake unless the condition holds, for relations between values. Says nothing where the key has a
+     * mistake already.
+     *
+     * @param value the key's value, given or by default
+     * @param expected what the value must be, such as {@code must be at least 3 x heartbeat-millis = 600}
+     */
+    public void check(boolean condition, String key, Object value, String expected) {
+        if (!condition && !reader.hasError(prefix + key)) {
+            error(key, value + " (" + expected + ")");
+        }
+    }
+
+    private SettingsSection nested(String key, Node node) {
+        int nodeLine = SettingsReader.lineOf(node, lineOf(key));
+        if (node instanceof MappingNode mapping) {
+            return new SettingsSection(reader, prefix + key + ".", mapping, nodeLine);
+        }
+        if (!node.getTag().equals(Tag.NULL)) {
+            errorAt(nodeLine, key, describe(node) + "(must be a mapping of KEY: VALUE lines)");
+        }
+        return new SettingsSection(reader, prefix + key + ".", null, nodeLine);
+    }
+
+    private <T> T required(String key, T placeholder, String expected, Function<String, @Nullable T> parser) {
+        Node node = find(key, expected, null);
+        if (node == null) {
+            error(key, "missing (must be " + expected + ")");
+            return placeholder;
+        }
+        T value = parse(key, node, expected, parser);
+        return value == null ? placeholder : value;
+    }
+
+    private <T> T optional(String key, T fallback, String expected, Function<String, @Nullable T> parser) {
+        Node node = find(key, expected, fallback);
+        T value = node == null ? null : parse(key, node, expected, parser);
+        return value == null ? fallback : value;
+    }
+
+    private <T> List<T> list(String key, int min, int max, String expected, Function<String, @Nullable T> parser) {
+        String length = "a list of " + range(min, max) + " entries";
+        Node node = find(key, length + ", each " + expected, min == 0 ? List.of() : null);
+        Set<T> values = new LinkedHashSet<>();
+        if (node instanceof SequenceNode sequence) {
+            for (Node element : sequence.getValue()) {
+                T value = parse(key, element, expected, parser);
+                if (value != null && !values.add(value)) {
+                    errorAt(SettingsReader.lineOf(element, line), key, value + " (must stand in the list once)");
+                }
+            }
+            check(
+                    sequence.getValue().size() >= min && sequence.getValue().size() <= max,
+                    key,
+                    sequence.getValue().size() + " entries",
+                    "must be " + length);
+        } else if (node != null) {
+            error(key, describe(node) + "(must be " + length + ", each " + expected + ")");
+        } else if (min > 0) {
+            error(key, "missing (must be " + length + ", each " + expected + ")");
+        }
+        return List.copyOf(values);
+    }
+
+    private <T> @Nullable T parse(String key, Node node, String expected, Function<String, @Nullable T> parser) {
+        if (node instanceof ScalarNode scalar && !node.getTag().equals(Tag.NULL)) {
+            T value = parser.apply(scalar.getValue());
+            if (value != null) {
+                return value;
+            }
+        }
+        errorAt(SettingsReader.lineOf(node, lineOf(key)), key, describe(node) + "(must be " + expected + ")");
+        return null;
+    }
+
+    /** The names in a mapping whose keys people choose. */
+    private Set<String> names() {
+        return reader.recorder() == null ? entries.keySet() : Set.of(KeyRecorder.ANY_NAME);
+    }
+
+    /** Finds the node of a key's value, in the file or from the respondent. The fallback is null if the key is required. */
+    private @Nullable Node find(String key, String expected, @Nullable Object fallback) {
+        KeyRecorder recorder = reader.recorder();
+        if (recorder == null) {
+            return find(key);
+        }
+        String value = recorder.value(prefix + key, expected, fallback);
+        return value == null ? null : new ScalarNode(Tag.STR, value, ScalarStyle.PLAIN);
+    }
+
+    private @Nullable Node find(String key) {
+        knownKeys.add(key);
+        Entry entry = entries.get(key);
+        return entry == null ? null : entry.value;
+    }
+
+    private int lineOf(String key) {
+        Entry entry = entries.get(key);
+        return entry == null ? line : entry.line;
+    }
+
+    private void error(String key, String text) {
+        errorAt(lineOf(key), key, text);
+    }
+
+    private void errorAt(int errorLine, String key, String text) {
+        reader.addError(errorLine, prefix + key, text);
+    }
+
+    void reportUnknownKeys() {
+        entries.forEach((key, entry) -> {
+            if (!knownKeys.contains(key)) {
+                errorAt(entry.line, key, "unknown (" + suggestion(key) + ")");
+            }
+        });
+    }
+
+    private String suggestion(String key) {
+        String nearest = null;
+        int minDistance = 1 + Math.max(2, key.length() / 3);
+        for (String candidate : knownKeys) {
+            int distance = distance(key, candidate);
+            if (distance < minDistance) {
+                minDistance = distance;
+                nearest = candidate;
+            }
+        }
+        return nearest != null ? "did you mean " + nearest + "?" : "known here: " + String.join(", ", knownKeys);
+    }
+
+    /** The Levenshtein distance: how many letters must be put in, taken out or changed. */
+    private static int distance(String left, String right) {
+        int[] row = new int[right.length() + 1];
+        Arrays.setAll(row, i -> i);
+        for (int i = 1; i <= left.length(); i++) {
+            int diagonal = row[0];
+            row[0] = i;
+            for (int j = 1; j <= right.length(); j++) {
+                int substitution = diagonal + (left.charAt(i - 1) == right.charAt(j - 1) ? 0 : 1);
+                diagonal = row[j];
+                row[j] = Math.min(substitution, 1 + Math.min(row[j], row[j - 1]));
+            }
+        }
+        return row[right.length()];
+    }
+
+    private static String describe(Node node) {
+        if (!(node instanceof ScalarNode scalar)) {
+            return node instanceof SequenceNode ? "a list " : "a mapping ";
+        }
+        String text = scalar.getValue();
+        return text.isEmpty() ? "empty " : (text.length() > 80 ? text.substring(0, 80) + "..." : text) + " ";
+    }
+
+    private static String range(long min, long max) {
+        return max == Integer.MAX_VALUE || max == Long.MAX_VALUE ? min + " or more" : min + " to " + max;
+    }
+
+    private static Function<String, @Nullable Long> number(long min, long max) {
+        return text -> {
+            if (!text.matches("-?[0-9]{1,18}")) {
+                return null;
+            }
+            long value = Long.parseLong(text);
+            return value < min || value > max ? null : value;
+        };
+    }
+
+    private static Function<String, @Nullable String> matching(Pattern pattern) {
+        return text -> pattern.matcher(text).matches() ? text : null;
+    }
+
+    private static @Nullable HostPort toHostPort(String text) {
+        try {
+            return HostPort.parse(text);
+        } catch (IllegalArgumentException e) {
+            return null;
+        }
+    }
+
+    private @Nullable Path toPath(String text) {
+        try {
+            return reader.resolve(text);
+        } catch (InvalidPathException e) {
+            return null;
+        }
+    }
+
+    private static <E extends Enum<E>> Function<String, @Nullable E> constant(E[] constants) {
+        return text -> Arrays.stream(constants)
+                .filter(constant -> kebab(constant).equals(text))
+                .findFirst()
+                .orElse(null);
+    }
+
+    private static <E extends Enum<E>> String joinNames(E[] constants) {
+        return Arrays.stream(constants).map(SettingsSection::kebab).collect(Collectors.joining(", "));
+    }
+
+    /** A constant as settings, commands and reports write it: {@code HELD_BY_TWO} is {@code held-by-two}. */
+    public static String kebab(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+}

@@ -1,0 +1,79 @@
+package org.haarbiter.common.tls;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.Collection;
+import javax.net.ssl.TrustManager;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedTrustManager;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads files of certificates: the authorities that may have issued a server's certificate. Gives them in the form that Java's own
+ * trust managers and database drivers want.
+ */
+public final class CaCertificates {
+    private CaCertificates() {}
+
+    /**
+     * Reads certificates.
+     *
+     * @param file PEM
+     * @param storeType the type of the store, such as {@link KeyStore#getDefaultType}
+     */
+    public static KeyStore keyStore(Path file, String storeType) throws IOException, GeneralSecurityException {
+        KeyStore store = KeyStore.getInstance(storeType);
+        store.load(null, null);
+        int count = 0;
+        for (Certificate certificate : read(file)) {
+            store.setCertificateEntry("ca-" + count++, certificate);
+        }
+        return store;
+    }
+
+    /**
+     * A trust manager that accepts every certificate that one of these authorities vouches for.
+     *
+     * @param file PEM
+     */
+    public static X509ExtendedTrustManager trustManager(Path file) throws IOException, GeneralSecurityException {
+        TrustManagerFactory factory = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        factory.init(keyStore(file, KeyStore.getDefaultType()));
+        for (TrustManager manager : factory.getTrustManagers()) {
+            if (manager instanceof X509ExtendedTrustManager trustManager) {
+                return trustManager;
+            }
+        }
+        throw new CertificateException("this Java checks no certificates");
+    }
+
+    /**
+     * The expiry of a server's own certificate, which is the first in its file.
+     *
+     * @param file PEM
+     * @return null if the file has no certificate
+     */
+    public static @Nullable Instant leafExpiry(Path file) throws IOException, GeneralSecurityException {
+        for (Certificate certificate : read(file)) {
+            return certificate instanceof X509Certificate leaf
+                    ? leaf.getNotAfter().toInstant()
+                    : null;
+        }
+        return null;
+    }
+
+    private static Collection<? extends Certificate> read(Path file) throws IOException, GeneralSecurityException {
+        try (InputStream in = Files.newInputStream(file)) {
+            return CertificateFactory.getInstance("X.509").generateCertificates(in);
+        }
+    }
+}

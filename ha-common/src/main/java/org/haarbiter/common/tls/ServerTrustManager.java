@@ -1,0 +1,47 @@
+package org.haarbiter.common.tls;
+
+import java.net.Socket;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.X509ExtendedTrustManager;
+
+/** Judges the certificate of a server that is called over a socket of the JDK's, at each connection. For any thread. */
+public abstract class ServerTrustManager extends X509ExtendedTrustManager {
+    @Override
+    public abstract void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)
+            throws CertificateException;
+
+    @Override
+    public final void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
+            throws CertificateException {
+        throw new CertificateException("not over a socket");
+    }
+
+    @Override
+    public final void checkServerTrusted(X509Certificate[] chain, String type) throws CertificateException {
+        throw new CertificateException("not over a socket");
+    }
+
+    @Override
+    public final void checkClientTrusted(X509Certificate[] chain, String type, Socket socket)
+            throws CertificateException {
+        throw new CertificateException("nobody is asked for one");
+    }
+
+    @Override
+    public final void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
+            throws CertificateException {
+        throw new CertificateException("nobody is asked for one");
+    }
+
+    @Override
+    public final void checkClientTrusted(X509Certificate[] chain, String type) throws CertificateException {
+        throw new CertificateException("nobody is asked for one");
+    }
+
+    @Override
+    public final X509Certificate[] getAcceptedIssuers() {
+        return new X509Certificate[0];
+    }
+}

@@ -1,0 +1,509 @@
+package org.haarbiter.common.tls;
+
+import com.google.protobuf.ByteString;
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.channel.Channel;
+import io.netty.handler.ssl.ClientAuth;
+import io.netty.handler.ssl.JdkSslContext;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslProvider;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyFactory;
+import java.security.PrivateKey;
+import java.security.Signature;
+import java.security.cert.CertPathValidator;
+import java.security.cert.CertificateException;
+import java.security.cert.CertificateFactory;
+import java.security.cert.PKIXParameters;
+import java.security.cert.TrustAnchor;
+import java.security.cert.X509Certificate;
+import java.security.spec.InvalidKeySpecException;
+import java.security.spec.PKCS8EncodedKeySpec;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.SSLSession;
+import javax.net.ssl.X509ExtendedTrustManager;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Mutual TLS 1.3: each end shows a certificate that the other's CA file vouches for. Renewed files count from the next
+ * {@link #reload} on, for connections made after it. An open connection is closed if its certificate is no longer valid, see
+ * {@link #track}. For any thread.
+ */
+public final class TlsContext {
+    static {
+        // Of TLS 1.2: nobody needs a second handshake on one connection, and each takes processor time.
+        System.setProperty("jdk.tls.rejectClientInitiatedRenegotiation", "true");
+    }
+
+    private static final Logger LOG = LoggerFactory.getLogger(TlsContext.class);
+
+    private static final Pattern PRIVATE_KEY = Pattern.compile(
+            "-----BEGIN ([A-Z0-9 ]*)PRIVATE KEY-----([A-Za-z0-9+/=\\s]*)-----END [A-Z0-9 ]*PRIVATE KEY-----");
+    private static final List<String> KEY_ALGORITHMS = List.of("EC", "RSA", "EdDSA");
+
+    /** The content of the files. */
+    private record FileContents(ByteString certificate, String key, ByteString ca, Set<BigInteger> revokedSerials) {
+        static FileContents of(TlsSettings settings) {
+            return new FileContents(
+                    readBytes(settings.certificate()),
+                    OwnerOnlyFile.read(settings.key()),
+                    readBytes(settings.ca()),
+                    settings.revokedSerialsFile() == null
+                            ? Set.of()
+                            : RevocationList.read(settings.revokedSerialsFile()));
+        }
+
+        @Override
+        public String toString() {
+            // The key is in it.
+            return "Content";
+        }
+    }
+
+    /** One loaded set of files. A resumed session isn't checked again, so every set has contexts, and thus sessions, of its own. */
+    private record LoadedFiles(
+            FileContents content,
+            CertificateNames ownNames,
+            SslContext server,
+            SslContext client,
+            Instant expiresAt,
+            Set<TrustAnchor> trustAnchors) {}
+
+    /** An open connection, with the certificate chain that its other end has shown. */
+    private record TrackedConnection(List<X509Certificate> chain, Channel channel) {}
+
+    private final TlsSettings settings;
+    private volatile LoadedFiles loaded;
+    private volatile String problem = "";
+    private final Set<TrackedConnection> connections = ConcurrentHashMap.newKeySet();
+
+    private TlsContext(TlsSettings settings, LoadedFiles loaded) {
+        this.settings = settings;
+        this.loaded = loaded;
+    }
+
+    /**
+     * Reads the files.
+     *
+     * @throws SettingsException naming the file and what it must be
+     */
+    public static TlsContext load(TlsSettings settings) {
+        return new TlsContext(settings, build(settings, FileContents.of(settings)));
+    }
+
+    /**
+     * Reads the files again, and uses them from now on if they have changed. If they can't be used, the files read before stay in use,
+     * and {@link #problem} says why. Blocks as reading files does.
+     *
+     * @return whether new files are in use
+     */
+    public synchronized boolean reload() {
+        try {
+            FileContents content = FileContents.of(settings);
+            if (content.equals(loaded.content())) {
+                problem = "";
+                closeExpired();
+                return false;
+            }
+            loaded = build(settings, content);
+            problem = "";
+            connections.forEach(connection -> closeIfInvalid(connection, validationError(connection.chain())));
+            LOG.info(
+                    "tls: new files are in use for new connections: {}, valid until {}",
+                    settings.certificate(),
+                    expiresAt());
+            return true;
+        } catch (SettingsException e) {
+            problem = e.getMessage() + "; the certificate that was read before stays in use until " + expiresAt();
+            return false;
+        }
+    }
+
+    private void closeExpired() {
+        for (TrackedConnection connection : connections) {
+            if (connection.chain().get(0).getNotAfter().toInstant().isBefore(Instant.now())) {
+                closeIfInvalid(connection, validationError(connection.chain()));
+            }
+        }
+    }
+
+    private static void closeIfInvalid(TrackedConnection connection, @Nullable String error) {
+        if (error != null) {
+            LOG.warn(
+                    "tls: the connection with {} is closed: {}",
+                    connection.channel().remoteAddress(),
+                    error);
+            var unused = connection.channel().close();
+        }
+    }
+
+    /**
+     * Closes a connection as soon as the other end's certificate is no longer valid. That happens within a {@link #reload} after a file
+     * changes or the certificate expires.
+     *
+     * @return whether the certificate is valid now; if it isn't, the connection is closed
+     */
+    public boolean track(SSLSession session, Channel channel) {
+        List<X509Certificate> chain = chain(session);
+        if (chain.isEmpty()) {
+            return true;
+        }
+        TrackedConnection connection = new TrackedConnection(chain, channel);
+        connections.add(connection);
+        channel.closeFuture().addListener(closed -> connections.remove(connection));
+        String error = validationError(chain);
+        closeIfInvalid(connection, error);
+        return error == null;
+    }
+
+    /** The reason why the other end's certificate is no longer valid; null if it is valid, or none was shown. */
+    public @Nullable String validationError(SSLSession session) {
+        List<X509Certificate> chain = chain(session);
+        return chain.isEmpty() ? null : validationError(chain);
+    }
+
+    private static List<X509Certificate> chain(SSLSession session) {
+        try {
+            return Stream.of(session.getPeerCertificates())
+                    .map(X509Certificate.class::cast)
+                    .toList();
+        } catch (SSLPeerUnverifiedException e) {
+            // It showed none, which is what this exception is for.
+            return List.of();
+        }
+    }
+
+    private @Nullable String validationError(List<X509Certificate> chain) {
+        LoadedFiles current = loaded;
+        BigInteger serial = chain.get(0).getSerialNumber();
+        if (current.content().revokedSerials().contains(serial)) {
+            return "its certificate, " + serial.toString(16) + ", is in " + settings.revokedSerialsFile();
+        }
+        try {
+            PKIXParameters parameters = new PKIXParameters(current.trustAnchors());
+            parameters.setRevocationEnabled(false);
+            // Others may show an authority as well that is trusted here: the way to it ends before it.
+            List<X509Certificate> path = new ArrayList<>();
+            for (X509Certificate certificate : chain) {
+                if (!path.isEmpty()
+                        && current.trustAnchors().stream()
+                                .anyMatch(trusted -> certificate.equals(trusted.getTrustedCert()))) {
+                    break;
+                }
+                path.add(certificate);
+            }
+            CertPathValidator.getInstance("PKIX")
+                    .validate(CertificateFactory.getInstance("X.509").generateCertPath(path), parameters);
+            return null;
+        } catch (GeneralSecurityException e) {
+            return "its certificate, " + serial.toString(16) + ", isn't valid any more: " + e.getMessage();
+        }
+    }
+
+    /** Why the files as they are now can't be used, for an operator; empty while they can. */
+    public String problem() {
+        return problem;
+    }
+
+    /** The names in this process's own certificate. */
+    public CertificateNames ownNames() {
+        return loaded.ownNames();
+    }
+
+    /** The rules that tell agents and masters apart. If the settings name no cluster, the cluster in this process's certificate counts. */
+    public IdentityRules rules() {
+        IdentityRules rules = settings.rules();
+        return rules.cluster() == null ? rules.withCluster(rules.clusterOf(ownNames())) : rules;
+    }
+
+    boolean verifiesHost() {
+        return settings.verifyHost();
+    }
+
+    /** A check that the other end is a master, by the rules at the time of each connection. */
+    public PeerVerifier anyMaster() {
+        return names -> rules().anyMaster().verify(names);
+    }
+
+    /** A check that the other end is the agent of this member, by the rules at the time of each connection. */
+    public PeerVerifier agentOf(String group, String member) {
+        return names -> rules().agentOf(group, member).verify(names);
+    }
+
+    /** The weaknesses that admit more peers than necessary, though the certificates are valid. */
+    public List<Problem> weaknesses() {
+        // Only masters are told their cluster; agents are in that of their certificate.
+        String identityError =
+                settings.rules().cluster() == null ? null : rules().anyMaster().verify(ownNames());
+        if (identityError != null) {
+            return List.of(Problem.critical(
+                    ProblemCode.TLS_CERTIFICATE_REJECTED,
+                    "Agents and the other masters do not trust this master: " + identityError + ".",
+                    "Issue a master certificate for this arbiter cluster with make-certs.sh."));
+        }
+        if (rules().cluster() == null) {
+            return List.of(Problem.critical(
+                    ProblemCode.TLS_CERTIFICATE_REJECTED,
+                    settings.certificate() + " names no cluster, so this agent and the masters reject each other.",
+                    "Issue a new certificate with make-certs.sh --cluster ID."));
+        }
+        List<Problem> problems = new ArrayList<>();
+        if (!settings.verifyHost()) {
+            problems.add(Problem.warning(
+                    ProblemCode.TLS_SETTINGS_WEAK,
+                    "Host names are not verified, so the holder of any valid certificate can impersonate another host.",
+                    "Set verify-host: true once all certificates name their hosts."));
+        }
+        if (settings.revokedSerialsFile() == null) {
+            problems.add(Problem.warning(
+                    ProblemCode.TLS_SETTINGS_WEAK,
+                    "No revocation file is configured, so a stolen certificate cannot be revoked without a restart.",
+                    "Set refused: FILE in the tls section. The file may be empty."));
+        }
+        return problems;
+    }
+
+    private static LoadedFiles build(TlsSettings settings, FileContents content) {
+        List<X509Certificate> chain = parseCertificates(settings.certificate(), content.certificate());
+        List<X509Certificate> caCertificates = parseCertificates(settings.ca(), content.ca());
+        PrivateKey key = key(settings.key(), content.key());
+        checkKeyPair(settings, chain.get(0), key);
+        try {
+            SslContext server = SslContextBuilder.forServer(key, chain)
+                    .sslProvider(SslProvider.JDK)
+                    .protocols("TLSv1.3")
+                    .trustManager(caCertificates)
+                    .clientAuth(ClientAuth.REQUIRE)
+                    .build();
+            SslContext client = SslContextBuilder.forClient()
+                    .sslProvider(SslProvider.JDK)
+                    .protocols("TLSv1.3")
+                    .keyManager(key, chain)
+                    .trustManager(caCertificates)
+                    .endpointIdentificationAlgorithm(settings.verifyHost() ? "HTTPS" : null)
+                    .build();
+            Instant expiresAt = Stream.concat(chain.stream(), caCertificates.stream())
+                    .map(certificate -> certificate.getNotAfter().toInstant())
+                    .min(Comparator.naturalOrder())
+                    .orElseThrow();
+            Set<TrustAnchor> anchors =
+                    caCertificates.stream().map(ca -> new TrustAnchor(ca, null)).collect(Collectors.toSet());
+            return new LoadedFiles(content, CertificateNames.of(chain.get(0)), server, client, expiresAt, anchors);
+        } catch (SSLException e) {
+            throw new SettingsException("tls: " + settings.certificate() + " can't be used: " + e.getMessage(), e);
+        }
+    }
+
+    /**
+     * A client context for servers that ask for no certificate and aren't part of the link: TLS 1.3 or 1.2.
+     *
+     * @param ca the authorities that may issue the other end's certificate, in PEM; read once
+     * @throws SettingsException naming the file and what it must be
+     */
+    public static SSLContext trustingContext(Path ca) {
+        try {
+            SslContext client = SslContextBuilder.forClient()
+                    .sslProvider(SslProvider.JDK)
+                    .protocols("TLSv1.3", "TLSv1.2")
+                    .trustManager(parseCertificates(ca, readBytes(ca)))
+                    .build();
+            return ((JdkSslContext) client).context();
+        } catch (SSLException e) {
+            throw new SettingsException(ca + " can't be used: " + e.getMessage(), e);
+        }
+    }
+
+    /**
+     * A context for the JDK's HTTP client, which reconnects by itself when a connection breaks. The other end must pass the check at
+     * each connection. TLS 1.3 or 1.2.
+     *
+     * @param ca the authorities that may issue the other end's certificate, in PEM; read once
+     * @param clientSettings the certificate and key to show, also read once; null for none
+     * @throws SettingsException naming the file and what it must be
+     */
+    public static SSLContext trustingContext(Path ca, @Nullable TlsSettings clientSettings, PeerVerifier verifier) {
+        // Says what is wrong with the file.
+        parseCertificates(ca, readBytes(ca));
+        try {
+            X509ExtendedTrustManager delegate = CaCertificates.trustManager(ca);
+            SslContextBuilder builder = SslContextBuilder.forClient()
+                    .sslProvider(SslProvider.JDK)
+                    .protocols("TLSv1.3", "TLSv1.2")
+                    .trustManager(new ServerTrustManager() {
+                        @Override
+                        public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)
+                                throws CertificateException {
+                            delegate.checkServerTrusted(chain, type, socket);
+                            String problem = verifier.verify(CertificateNames.of(chain[0]));
+                            if (problem != null) {
+                                throw new CertificateException(problem);
+                            }
+                        }
+                    });
+            if (clientSettings != null) {
+                FileContents content = FileContents.of(clientSettings);
+                List<X509Certificate> chain = parseCertificates(clientSettings.certificate(), content.certificate());
+                PrivateKey key = key(clientSettings.key(), content.key());
+                checkKeyPair(clientSettings, chain.get(0), key);
+                builder.keyManager(key, chain);
+            }
+            return ((JdkSslContext) builder.build()).context();
+        } catch (IOException | GeneralSecurityException e) {
+            throw new SettingsException(ca + " can't be used: " + e.getMessage(), e);
+        }
+    }
+
+    /** The earliest expiry among the certificates in the files; from then on connections are refused. */
+    public Instant expiresAt() {
+        return loaded.expiresAt();
+    }
+
+    /** The context for a server other than the link, such as the masters' Raft traffic. Ask for it at each connection. */
+    public SslContext server() {
+        return loaded.server();
+    }
+
+    /**
+     * A context like {@link #server}, for users that keep one context for ever. The user must take care of the protocols and of the
+     * other end's certificate.
+     */
+    public SSLContext reloadingServerContext() {
+        return new ReloadingSslContext(this);
+    }
+
+    /** The context for a client other than the link. Ask for it at each connection. */
+    public SslContext client() {
+        return loaded.client();
+    }
+
+    /** The context of {@link #client}, for the JDK's own sockets. */
+    public SSLContext clientContext() {
+        return ((JdkSslContext) client()).context();
+    }
+
+    public SslHandler clientHandler(ByteBufAllocator allocator, HostPort remote) {
+        return client().newHandler(allocator, remote.host(), remote.port());
+    }
+
+    private static ByteString readBytes(Path file) {
+        try {
+            return ByteString.copyFrom(Files.readAllBytes(file));
+        } catch (NoSuchFileException e) {
+            throw new SettingsException(file + ": not found (must be a file with certificates in PEM)", e);
+        } catch (IOException e) {
+            throw new SettingsException(
+                    file + ": can't be read (" + e + "); must be a file with certificates in PEM", e);
+        }
+    }
+
+    private static List<X509Certificate> parseCertificates(Path file, ByteString content) {
+        List<X509Certificate> certificates;
+        try {
+            certificates = CertificateFactory.getInstance("X.509").generateCertificates(content.newInput()).stream()
+                    .map(X509Certificate.class::cast)
+                    .toList();
+        } catch (CertificateException e) {
+            throw new SettingsException(file + ": " + e.getMessage() + " (must be certificates in PEM)", e);
+        }
+        if (certificates.isEmpty()) {
+            throw new SettingsException(file + ": no certificate in it (must be certificates in PEM)", null);
+        }
+        return certificates;
+    }
+
+    private static PrivateKey key(Path file, String content) {
+        Matcher pem = PRIVATE_KEY.matcher(content);
+        if (!pem.find()) {
+            throw new SettingsException(file + ": no private key in it (must be a private key in PEM)", null);
+        }
+        if (!pem.group(1).isEmpty()) {
+            throw new SettingsException(
+                    file + ": " + pem.group(1)
+                            + "PRIVATE KEY (must be PRIVATE KEY, that is PKCS #8 and unencrypted; run: "
+                            + "openssl pkcs8 -topk8 -nocrypt -in " + file + " -out NEW)",
+                    null);
+        }
+        byte[] bytes;
+        try {
+            bytes = Base64.getMimeDecoder().decode(pem.group(2));
+        } catch (IllegalArgumentException e) {
+            throw new SettingsException(file + ": damaged private key (must be a private key in PEM)", e);
+        }
+        GeneralSecurityException lastFailure = null;
+        for (String algorithm : KEY_ALGORITHMS) {
+            try {
+                return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(bytes));
+            } catch (InvalidKeySpecException e) {
+                // Not of this algorithm: the next is tried, and the last failure is told.
+                lastFailure = e;
+            } catch (GeneralSecurityException e) {
+                throw new IllegalStateException("every JDK knows " + algorithm, e);
+            }
+        }
+        throw new SettingsException(
+                file + ": damaged or unknown private key (must be EC, RSA or Ed25519)", lastFailure);
+    }
+
+    /**
+     * Checks that the certificate and the key belong together. A mismatch would otherwise show only as a handshake that fails at the
+     * other end.
+     */
+    private static void checkKeyPair(TlsSettings settings, X509Certificate certificate, PrivateKey key) {
+        String algorithm = switch (key.getAlgorithm()) {
+            case "EC" -> "SHA256withECDSA";
+            case "RSA" -> "SHA256withRSA";
+            default -> "EdDSA";
+        };
+        boolean matches;
+        GeneralSecurityException cause = null;
+        try {
+            byte[] probe = "a probe".getBytes(StandardCharsets.UTF_8);
+            Signature signer = Signature.getInstance(algorithm);
+            signer.initSign(key);
+            signer.update(probe);
+            byte[] signature = signer.sign();
+            Signature verifier = Signature.getInstance(algorithm);
+            verifier.initVerify(certificate.getPublicKey());
+            verifier.update(probe);
+            matches = verifier.verify(signature);
+        } catch (GeneralSecurityException e) {
+            matches = false;
+            cause = e;
+        }
+        if (!matches) {
+            throw new SettingsException(
+                    settings.key() + ": another key than that of " + settings.certificate()
+                            + " (must be its private key)",
+                    cause);
+        }
+    }
+}

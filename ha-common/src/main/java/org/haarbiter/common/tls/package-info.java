@@ -1,0 +1,5 @@
+/** TLS contexts, certificate reloading, revocation and peer identity checks. */
+@NullMarked
+package org.haarbiter.common.tls;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,80 @@
+package org.haarbiter.common.transport;
+
+import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import io.netty.util.concurrent.EventExecutor;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The one thread that all of an agent's {@link LinkClient}s and its other tasks share. Close them first, then this loop. */
+public final class LinkLoop implements AutoCloseable {
+    private static final int RESOLVER_THREADS = 8;
+
+    private final EventLoopGroup group =
+            new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("agent-loop", true), NioIoHandler.newFactory());
+    /** The threads for name look-ups. A look-up can hang for many seconds, and must not hold up the other masters' connections. */
+    private final ThreadPoolExecutor resolvers = new ThreadPoolExecutor(
+            RESOLVER_THREADS,
+            RESOLVER_THREADS,
+            5,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            new DefaultThreadFactory("link-resolver", true));
+
+    private final @Nullable InetSocketAddress localAddress;
+
+    /** Starts no thread before the first client does. */
+    public LinkLoop() {
+        this(null);
+    }
+
+    /** Creates a loop whose connections come from this local address, unless it is null. Starts no thread before the first client does. */
+    public LinkLoop(@Nullable InetAddress localAddress) {
+        this.localAddress = localAddress == null ? null : new InetSocketAddress(localAddress, 0);
+        resolvers.allowCoreThreadTimeOut(true);
+    }
+
+    /** The thread. Nothing that blocks may run there: the links to all masters wait meanwhile. */
+    public EventExecutor executor() {
+        return group.next();
+    }
+
+    /** The local address that connections come from; null if the kernel chooses it. */
+    @Nullable
+    InetSocketAddress localAddress() {
+        return localAddress;
+    }
+
+    EventLoopGroup group() {
+        return group;
+    }
+
+    /** The executor for name look-ups. Each client has at most one look-up under way, which bounds the queue. */
+    ThreadPoolExecutor resolvers() {
+        return resolvers;
+    }
+
+    /** The buffer allocator, which has no pool: a few frames a second don't justify one, and an agent has little memory. */
+    ByteBufAllocator allocator() {
+        return Allocator.UNPOOLED;
+    }
+
+    /** Ends the threads; returns when that is done. */
+    @Override
+    public void close() {
+        resolvers.shutdownNow();
+        group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+    }
+
+    private static final class Allocator {
+        static final ByteBufAllocator UNPOOLED = new UnpooledByteBufAllocator(false);
+    }
+}

@@ -1,0 +1,437 @@
+package org.haarbiter.common.transport;
+
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.SimpleChannelInboundHandler;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLSession;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.protocol.LinkFrame;
+import org.haarbiter.common.protocol.MessageDecoder;
+import org.haarbiter.common.protocol.MessageEncoder;
+import org.haarbiter.common.protocol.WireException;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.ratelimit.LruMap;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TlsContext;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The accepting end of the link, at a master and at an agent: accepts agents. A peer that breaks the rules is closed, and named in one warning a minute.
+ * {@link #start} and {@link #close} are for one thread.
+ */
+public final class LinkServer implements AutoCloseable {
+    /**
+     * The most connections with one certificate. An agent has one connection, and its lost ones linger for a moment. The agents of a
+     * cluster's nodes may share a certificate.
+     */
+    private static final int MAX_PER_CERTIFICATE = 64;
+
+    private static final Logger LOG = LoggerFactory.getLogger(LinkServer.class);
+    private static final int BACKLOG = 4096;
+
+    /** The number of connections from which on a thread rests between two rounds. */
+    private static final int BATCHING_THRESHOLD = 200;
+
+    private static final long BATCH_DELAY_NANOS = 5_000_000;
+
+    /** The rest while a whole heartbeat came less than {@link #RECENT_CHANGE_NANOS} ago. */
+    private static final long SHORT_BATCH_DELAY_NANOS = 500_000;
+
+    private static final long RECENT_CHANGE_NANOS = 100_000_000;
+
+    private final HostPort bindAddress;
+    private final @Nullable TlsContext tls;
+    private final LinkSettings settings;
+    private final Ticker ticker;
+    private final LinkServerListener listener;
+    private final EventLoopGroup eventLoops;
+    private final boolean ownsEventLoops;
+    private final AtomicLong ids = new AtomicLong();
+    private final TlsAcceptor acceptor;
+
+    private final LruMap<CertificateNames, InboundThrottle> throttles;
+
+    /** The end of the reading round of each thread. */
+    private final ThreadLocal<BatchEnd> batchEnds = ThreadLocal.withInitial(BatchEnd::new);
+
+    /** The check of which peers may speak here at all. */
+    private final PeerVerifier verifier;
+
+    private final Map<CertificateNames, Integer> countByCertificate = new ConcurrentHashMap<>();
+    private volatile @Nullable Channel serverChannel;
+
+    /**
+     * Doesn't bind yet.
+     *
+     * @param bindAddress where to listen
+     * @param tls null for an unencrypted link, where the network alone says who is an agent; otherwise an agent is heard only
+     *     for the member that its certificate names
+     * @param threads event-loop threads, 1 or more
+     */
+    public LinkServer(
+            HostPort bindAddress,
+            @Nullable TlsContext tls,
+            LinkSettings settings,
+            int threads,
+            Ticker ticker,
+            LinkServerListener listener) {
+        this.bindAddress = bindAddress;
+        this.tls = tls;
+        this.settings = settings;
+        this.ticker = ticker;
+        this.listener = listener;
+        this.acceptor = newAcceptor(tls, settings, ticker);
+        this.throttles = new LruMap<>(2 * settings.maxConnections());
+        this.eventLoops = new MultiThreadIoEventLoopGroup(
+                threads, new DefaultThreadFactory("link-server", true), NioIoHandler.newFactory());
+        this.ownsEventLoops = true;
+        this.verifier = tls == null
+                ? PeerVerifier.ACCEPT_ALL
+                : names -> tls.rules().anyClusterAgent().verify(names);
+    }
+
+    /** Creates a server that shares the thread of an agent's links. That thread is closed after this server. Doesn't bind yet. */
+    public LinkServer(
+            HostPort bindAddress,
+            @Nullable TlsContext tls,
+            LinkSettings settings,
+            LinkLoop linkLoop,
+            Ticker ticker,
+            LinkServerListener listener) {
+        this.bindAddress = bindAddress;
+        this.tls = tls;
+        this.settings = settings;
+        this.ticker = ticker;
+        this.listener = listener;
+        this.acceptor = newAcceptor(tls, settings, ticker);
+        this.throttles = new LruMap<>(2 * settings.maxConnections());
+        this.eventLoops = linkLoop.group();
+        this.ownsEventLoops = false;
+        this.verifier = tls == null
+                ? PeerVerifier.ACCEPT_ALL
+                : names -> tls.rules().sameGroupAs(tls.ownNames()).verify(names);
+    }
+
+    private static TlsAcceptor newAcceptor(@Nullable TlsContext tls, LinkSettings settings, Ticker ticker) {
+        return new TlsAcceptor(
+                "agents", settings.maxConnections(), settings.maxConnectionsPerAddress(), tls != null, ticker);
+    }
+
+    /**
+     * Begins to accept.
+     *
+     * @throws IOException naming the address, where it can't be bound
+     */
+    public void start() throws IOException {
+        ChannelFuture bindFuture = acceptor.newBootstrap(eventLoops, this::accept)
+                .option(ChannelOption.SO_BACKLOG, BACKLOG)
+                .bind(new InetSocketAddress(bindAddress.host(), bindAddress.port()))
+                .awaitUninterruptibly();
+        Throwable failure = bindFuture.cause();
+        if (failure != null) {
+            close();
+            throw new IOException(
+                    "link: can't listen on " + bindAddress + ": " + Frames.describe(failure)
+                            + " (must be an address of this machine and a port nobody uses)",
+                    failure);
+        }
+        serverChannel = bindFuture.channel();
+    }
+
+    /** The port's refusals, for metrics. */
+    public ConnectionLimits limits() {
+        return acceptor.limits();
+    }
+
+    /** Marks the address of a legitimate agent as known: strangers elsewhere can't keep that agent from connecting. */
+    public void addKnownAddress(InetAddress address) {
+        acceptor.addKnownAddress(address);
+    }
+
+    /** The executor that does the work of handshakes. */
+    Executor handshakeExecutor(Channel channel) {
+        return acceptor.handshakeExecutor(channel);
+    }
+
+    /** How many agents are connected, TLS handshakes included. */
+    public int connections() {
+        return acceptor.limits().connections();
+    }
+
+    /** Closes all connections and frees the port; returns when that is done. */
+    @Override
+    public void close() {
+        Channel channel = serverChannel;
+        if (channel != null) {
+            // First, by itself: a connection that is accepted while its thread ends can keep the port from being freed.
+            channel.close().awaitUninterruptibly();
+        }
+        if (ownsEventLoops) {
+            eventLoops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        }
+        acceptor.close();
+    }
+
+    private void accept(Channel channel) {
+        HostPort remote = Frames.remoteAddress(channel);
+        if (remote == null) {
+            var unused = channel.close();
+            return;
+        }
+        Frames.configure(channel);
+        if (tls != null) {
+            SslHandler handler = tls.server().newHandler(channel.alloc(), acceptor.handshakeExecutor(channel));
+            acceptor.addTls(channel, handler, settings.connectMillis());
+        }
+        Handler handler = new Handler(
+                new AgentConnection(ids.incrementAndGet(), remote, channel, new InboundThrottle(settings, ticker)));
+        Frames.addCodec(channel.pipeline(), settings.maxFrameBytes(), handler::admit);
+        channel.pipeline().addLast(handler);
+    }
+
+    /**
+     * Counts a connection; false if its certificate has too many. Without this limit one stolen key could take all connections, each
+     * with a full burst of heartbeats.
+     */
+    private boolean tryAcquire(CertificateNames names, Channel channel) {
+        boolean withinLimit = countByCertificate.merge(names, 1, Integer::sum) <= MAX_PER_CERTIFICATE;
+        channel.closeFuture()
+                .addListener(closed ->
+                        countByCertificate.computeIfPresent(names, (key, count) -> count == 1 ? null : count - 1));
+        return withinLimit;
+    }
+
+    /**
+     * Runs after a thread has read all connections that had something. With many agents it then rests a moment, so that the next round
+     * finds several heartbeats. Waking a thread takes longer than reading a heartbeat does.
+     */
+    private final class BatchEnd implements Runnable {
+        private boolean scheduled;
+        private long lastChangeNanos = ticker.nanos();
+
+        void schedule(Executor executor) {
+            if (!scheduled) {
+                scheduled = true;
+                executor.execute(this);
+            }
+        }
+
+        /** A whole heartbeat came: a switch may have begun, and each of its steps waits for a round. */
+        void onFullHeartbeat() {
+            lastChangeNanos = ticker.nanos();
+        }
+
+        @Override
+        public void run() {
+            scheduled = false;
+            listener.onBatchEnd();
+            if (connections() >= BATCHING_THRESHOLD) {
+                LockSupport.parkNanos(
+                        ticker.nanos() - lastChangeNanos < RECENT_CHANGE_NANOS
+                                ? SHORT_BATCH_DELAY_NANOS
+                                : BATCH_DELAY_NANOS);
+            }
+        }
+    }
+
+    private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
+        private final AgentConnection agent;
+        private final MessageDecoder decoder = new MessageDecoder();
+        private final BatchEnd batchEnd = batchEnds.get();
+        private boolean connected;
+        private boolean frameReceived;
+
+        Handler(AgentConnection agent) {
+            super(LinkFrame.class);
+            this.agent = agent;
+        }
+
+        @Override
+        public void channelActive(ChannelHandlerContext context) {
+            if (tls == null) {
+                onConnected(context);
+            }
+            context.fireChannelActive();
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext context, Object event) {
+            if (event instanceof SslHandshakeCompletionEvent handshake) {
+                if (handshake.isSuccess() && tls != null) {
+                    SSLSession session =
+                            context.pipeline().get(SslHandler.class).engine().getSession();
+                    CertificateNames names = CertificateNames.of(session);
+                    String problem = verifier.verify(names);
+                    if (problem == null && !tryAcquire(names, context.channel())) {
+                        problem = names + " has " + MAX_PER_CERTIFICATE + " connections already";
+                    }
+                    if (problem != null) {
+                        recordRejection(ConnectionLimits.Reason.PROTOCOL, problem + "; closed");
+                        var unused = context.close();
+                    } else if (tls.track(session, context.channel())) {
+                        acceptor.onAuthenticated(context.channel());
+                        agent.onAuthenticated(
+                                names,
+                                tls.rules(),
+                                throttles.getOrCreate(names, () -> new InboundThrottle(settings, ticker)));
+                        onConnected(context);
+                    }
+                } else if (handshake.isSuccess()) {
+                    throw new IllegalStateException("a handshake without TLS");
+                } else {
+                    exceptionCaught(context, handshake.cause());
+                }
+            }
+            context.fireUserEventTriggered(event);
+        }
+
+        private void onConnected(ChannelHandlerContext context) {
+            connected = true;
+            var idleCheck = context.executor()
+                    .scheduleWithFixedDelay(
+                            () -> closeIfIdle(context),
+                            settings.idleMillis(),
+                            settings.idleMillis(),
+                            TimeUnit.MILLISECONDS);
+            context.channel().closeFuture().addListener(closed -> idleCheck.cancel(false));
+            listener.onConnected(agent);
+        }
+
+        private void recordRejection(ConnectionLimits.Reason reason, String message) {
+            acceptor.limits()
+                    .recordRejection(
+                            reason, agent.remote().host(), agent.names(), agent + ": " + message, ticker.nanos());
+        }
+
+        private void closeIfIdle(ChannelHandlerContext context) {
+            if (!frameReceived) {
+                recordRejection(
+                        ConnectionLimits.Reason.PROTOCOL, "nothing heard for " + settings.idleMillis() + " ms; closed");
+                var unused = context.close();
+            }
+            frameReceived = false;
+        }
+
+        /** True if the frame is to be read. Drops frames that came in with the end of a handshake whose peer wasn't accepted. */
+        boolean admit(ChannelHandlerContext context, int bytes) {
+            return connected
+                    && agent.throttle()
+                            .admit(
+                                    bytes,
+                                    context.channel(),
+                                    () -> recordRejection(
+                                            ConnectionLimits.Reason.RATE,
+                                            "more than " + settings.framesPerSecond()
+                                                    + " messages a second; it is read more slowly"));
+        }
+
+        @Override
+        protected void channelRead0(ChannelHandlerContext context, LinkFrame frame) throws WireException {
+            if (frame.getFormatVersion() != FormatVersion.CURRENT) {
+                recordRejection(
+                        ConnectionLimits.Reason.PROTOCOL,
+                        FormatVersion.peerMismatch("the agent", frame.getFormatVersion()));
+                // The pong tells the agent this version. Closing now could discard it, so the agent or the idle timeout
+                // closes.
+                sendPong(context);
+                return;
+            }
+            switch (frame.getBodyCase()) {
+                case HEARTBEAT -> {
+                    batchEnd.onFullHeartbeat();
+                    handleHeartbeat(context, decoder.heartbeat(frame.getHeartbeat()));
+                }
+                case BRIEF -> {
+                    Heartbeat heartbeat = decoder.heartbeat(frame.getBrief());
+                    if (heartbeat != null) {
+                        handleHeartbeat(context, heartbeat);
+                    } else if (context.channel().isWritable()) {
+                        // Its basis was dropped, as one of too many frames.
+                        Frames.send(context.channel(), MessageEncoder.baseMissing());
+                    }
+                }
+                case PEER_REQUEST -> {
+                    frameReceived = true;
+                    PeerLeaseRequest request = MessageDecoder.request(frame.getPeerRequest());
+                    agent.checkAgentOf(request.group(), request.member());
+                    listener.onRequest(agent, request);
+                }
+                case PING -> {
+                    frameReceived = true;
+                    sendPong(context);
+                }
+                case ANSWER, BRIEF_ANSWER, PEER_ANSWER, PONG, BODY_NOT_SET ->
+                    throw new WireException(
+                            "frame: " + frame.getBodyCase() + " (must be a heartbeat, a request or a ping)");
+            }
+        }
+
+        private void sendPong(ChannelHandlerContext context) {
+            // A peer that pings and doesn't read gets no more pongs than fit.
+            if (context.channel().isWritable()) {
+                Frames.send(context.channel(), MessageEncoder.pong());
+            }
+        }
+
+        private void handleHeartbeat(ChannelHandlerContext context, Heartbeat heartbeat) throws WireException {
+            frameReceived = true;
+            agent.throttle().chargeRanges(decoder.ranges());
+            agent.checkAgentOf(heartbeat.report().group(), heartbeat.report().member());
+            listener.onHeartbeat(agent, heartbeat, ticker.nanos());
+            batchEnd.schedule(context.executor());
+        }
+
+        @Override
+        public void channelWritabilityChanged(ChannelHandlerContext context) {
+            agent.flush();
+            context.fireChannelWritabilityChanged();
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            if (connected) {
+                connected = false;
+                listener.onDisconnected(agent);
+            }
+            context.fireChannelInactive();
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
+            Throwable root = Frames.unwrap(error);
+            if (root instanceof WireException || root instanceof SSLException) {
+                recordRejection(ConnectionLimits.Reason.PROTOCOL, Frames.describe(error) + "; closed");
+            } else if (root instanceof IOException) {
+                LOG.debug("link: {}: {}", agent, Frames.describe(error));
+            } else {
+                LOG.error("link: {}: a defect; closed", agent, root);
+            }
+            var unused = context.close();
+        }
+    }
+}

@@ -1,5 +1,0 @@
-/** Code shared by the project's small HTTP servers, and its one HTTP client. */
-@NullMarked
-package org.haarbiter.http;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Reports on this process to a service manager, in systemd's protocol. */
-@NullMarked
-package org.haarbiter.supervisor;
-
-import org.jspecify.annotations.NullMarked;

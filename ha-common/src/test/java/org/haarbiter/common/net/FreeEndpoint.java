@@ -1,0 +1,36 @@
+package org.haarbiter.common.net;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.common.model.HostPort;
+
+/**
+ * Addresses for servers that tests start. Their ports lie below those that the kernel hands out by itself (32768 and up on
+ * Linux), so that no connection takes one while its server is away, and none is given twice in a process.
+ */
+public final class FreeEndpoint {
+    private static final int FIRST_PORT = 21_000;
+    private static final int PORT_COUNT = 11_000;
+    private static final AtomicInteger NEXT =
+            new AtomicInteger(ThreadLocalRandom.current().nextInt(PORT_COUNT));
+
+    private FreeEndpoint() {}
+
+    /** The next one where nobody listens now. Any thread. */
+    public static HostPort at(String host) throws IOException {
+        IOException lastFailure = null;
+        for (int attempt = 0; attempt < PORT_COUNT; attempt++) {
+            int port = FIRST_PORT + Math.floorMod(NEXT.getAndIncrement(), PORT_COUNT);
+            try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName(host))) {
+                return new HostPort(host, socket.getLocalPort());
+            } catch (IOException e) {
+                lastFailure = e;
+            }
+        }
+        throw new IOException(
+                host + " has no free port from " + FIRST_PORT + " to " + (FIRST_PORT + PORT_COUNT - 1), lastFailure);
+    }
+}

@@ -1,0 +1,213 @@
+package org.haarbiter.common.protocol;
+
+import java.util.List;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Peer;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.jspecify.annotations.Nullable;
+
+/** Legal heartbeats and answers of every shape, from a seed. */
+public final class RandomMessages {
+    private final Random random;
+
+    public RandomMessages(long seed) {
+        random = new Random(seed);
+    }
+
+    public Heartbeat heartbeat() {
+        return new Heartbeat(random.nextLong(), count(), count(), report());
+    }
+
+    public HeartbeatResponse response() {
+        return new HeartbeatResponse(random.nextLong(), count(), goal());
+    }
+
+    private MemberReport report() {
+        PositionKind kind = pick(PositionKind.values());
+        MemberReport.Identity identity =
+                new MemberReport.Identity("g" + text(60), "m" + text(60), text(20), text(20), kind, hostPort());
+        return new MemberReport(
+                identity,
+                new ServerStatus(
+                        pick(ServerState.values()),
+                        text(WireLimits.MAX_TEXT),
+                        text(100),
+                        text(100),
+                        text(WireLimits.MAX_NAME),
+                        random.nextBoolean()),
+                new ReplicationStatus(
+                        orNull(hostPort()),
+                        random.nextBoolean(),
+                        random.nextBoolean(),
+                        position(kind),
+                        position(kind),
+                        count() - 1,
+                        count() - 1),
+                new MemberReport.Epochs(count(), count(), count(), count(), count()),
+                new AckStatus(random.nextInt(66) - 1, random.nextInt(65), count() - 1),
+                new MemberReport.DataStatus(
+                        random.nextBoolean(), random.nextBoolean(), text(200), random.nextBoolean()),
+                random.nextInt(200),
+                new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1, stamp()),
+                new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
+                kind.streamed() ? orNull(node()) : null,
+                identity.attributeProblems(problems()),
+                new Eligibility(
+                        identity.attributeProblems(problems()),
+                        connectivityFailures(),
+                        position(kind),
+                        count() - 1,
+                        random.nextBoolean(),
+                        random.nextBoolean(),
+                        new ConfigSnapshot(text(20), texts(), texts()),
+                        new PriorPosition(position(kind), count(), random.nextBoolean())));
+    }
+
+    private TreeMap<String, String> texts() {
+        TreeMap<String, String> texts = new TreeMap<>();
+        names().forEach(name -> texts.put(name, text(40)));
+        return texts;
+    }
+
+    private TreeMap<String, ConnectivityFailure> connectivityFailures() {
+        TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
+        names().forEach(name ->
+                connectivityFailures.put(name, new ConnectivityFailure(text(200), random.nextBoolean())));
+        return connectivityFailures;
+    }
+
+    private TreeMap<String, HostPort> addresses() {
+        TreeMap<String, HostPort> addresses = new TreeMap<>();
+        names().forEach(name -> addresses.put(name, hostPort()));
+        return addresses;
+    }
+
+    private List<Problem> problems() {
+        return messages().stream()
+                .map(message ->
+                        new Problem(pick(ProblemCode.values()), pick(Severity.values()), "", message, text(200), ""))
+                .toList();
+    }
+
+    private List<String> messages() {
+        return IntStream.range(0, random.nextInt(4)).mapToObj(i -> text(200)).toList();
+    }
+
+    private Goal goal() {
+        PositionKind kind = pick(PositionKind.values());
+        return new Goal(
+                count(),
+                count(),
+                pick(TargetRole.values()),
+                orNull(hostPort()),
+                position(kind),
+                count(),
+                random.nextInt(65),
+                random.nextBoolean(),
+                position(kind),
+                new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean()),
+                text(WireLimits.MAX_TEXT),
+                addresses(),
+                stamp());
+    }
+
+    private EpochStamp stamp() {
+        return new EpochStamp(
+                random.nextLong(),
+                count(),
+                count(),
+                random.nextLong(),
+                names().stream().findFirst().orElse(""));
+    }
+
+    public PeerLeaseRequest request() {
+        return new PeerLeaseRequest(
+                "g" + text(60),
+                "m" + text(60),
+                random.nextLong(),
+                count(),
+                count(),
+                random.nextBoolean(),
+                random.nextInt(WireLimits.MAX_LEASE_MILLIS));
+    }
+
+    public PeerLeaseResponse peerLeaseResponse() {
+        return new PeerLeaseResponse(
+                "m" + text(60), random.nextLong(), count(), count(), random.nextBoolean(), text(WireLimits.MAX_TEXT));
+    }
+
+    private List<String> names() {
+        return IntStream.range(0, random.nextInt(4))
+                .mapToObj(i -> "n" + i + text(40))
+                .toList();
+    }
+
+    private ClusterNode node() {
+        return new ClusterNode("n" + text(40), count(), text(60), addresses(), messages());
+    }
+
+    private HostPort hostPort() {
+        return new HostPort(pick(new String[] {"10.0.0.1", "::1", "db-7.example.org"}), 1 + random.nextInt(65_535));
+    }
+
+    private String position(PositionKind kind) {
+        long last = 2L + random.nextInt(1 << random.nextInt(30));
+        return switch (random.nextInt(3)) {
+            case 0 -> "";
+            default ->
+                switch (kind) {
+                    case MYSQL_GTID -> "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-" + last;
+                    case MARIADB_GTID -> "0-1-" + last + ",5-2-" + last;
+                    case REPLICATION_OFFSET -> "b7e2:" + 2 * last + ",a5f0:" + last;
+                    case STREAM_OFFSETS -> "orders-0:" + last + ",orders-1:" + 2 * last;
+                };
+        };
+    }
+
+    private long count() {
+        return random.nextLong() >>> (1 + random.nextInt(63));
+    }
+
+    private String text(int maxLength) {
+        int[] codePoints = random.ints(random.nextInt(maxLength / 2), 1, 0x2_0000)
+                .filter(point -> point < Character.MIN_SURROGATE || point > Character.MAX_SURROGATE)
+                .toArray();
+        // What a reader changes isn't read back.
+        return TextSanitizer.sanitize(new String(codePoints, 0, codePoints.length));
+    }
+
+    private <T> @Nullable T orNull(T value) {
+        return random.nextBoolean() ? value : null;
+    }
+
+    private <T> T pick(T[] values) {
+        return List.of(values).get(random.nextInt(values.length));
+    }
+}

@@ -1,0 +1,4 @@
+@NullMarked
+package org.haarbiter.common.systemd;
+
+import org.jspecify.annotations.NullMarked;

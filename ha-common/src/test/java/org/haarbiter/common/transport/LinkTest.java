@@ -1,0 +1,545 @@
+package org.haarbiter.common.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.haarbiter.common.transport.RecordingLinkListener.HOST;
+import static org.haarbiter.common.transport.RecordingLinkListener.LONG_TIMEOUTS;
+import static org.haarbiter.common.transport.RecordingLinkListener.SHORT_TIMEOUTS;
+import static org.haarbiter.common.transport.RecordingLinkListener.await;
+import static org.haarbiter.common.transport.RecordingLinkListener.heartbeat;
+import static org.haarbiter.common.transport.RecordingLinkListener.response;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.protocol.LinkFrame;
+import org.haarbiter.common.protocol.MessageDecoder;
+import org.haarbiter.common.protocol.MessageEncoder;
+import org.haarbiter.common.protocol.WireLimits;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TlsConnectivityCheck;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class LinkTest {
+    private final RecordingLinkListener master = new RecordingLinkListener();
+    private final RecordingLinkListener agent = new RecordingLinkListener();
+    private final LinkLoop loop = new LinkLoop();
+    private HostPort endpoint = new HostPort(HOST, 1);
+
+    @BeforeEach
+    void choosePort() throws IOException {
+        endpoint = FreeEndpoint.at(HOST);
+    }
+
+    @AfterEach
+    void closeLoop() {
+        loop.close();
+    }
+
+    private LinkServer server(LinkSettings settings) throws IOException {
+        LinkServer server = new LinkServer(endpoint, null, settings, 1, Ticker.SYSTEM, master);
+        server.start();
+        return server;
+    }
+
+    private LinkClient client() {
+        return client(LONG_TIMEOUTS);
+    }
+
+    private LinkClient client(LinkSettings settings) {
+        LinkClient client =
+                new LinkClient(endpoint, "master", null, PeerVerifier.ACCEPT_ALL, settings, loop, Ticker.SYSTEM, agent);
+        client.start();
+        return client;
+    }
+
+    @Test
+    void deliversHeartbeatsAndResponsesUnchanged() throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                LinkClient client = client()) {
+            client.send(heartbeat(1, "all is well"));
+            await("the heartbeat is heard", () -> !master.heartbeats.isEmpty());
+            assertThat(master.heartbeats).containsExactly(heartbeat(1, "all is well"));
+            connection().send(response(1, "go on"));
+            await("the answer is heard", () -> !agent.responses.isEmpty());
+            assertThat(agent.responses).containsExactly(response(1, "go on"));
+            assertThat(client.connected()).isTrue();
+            assertThat(client.failure()).isNull();
+            assertThat(server.connections()).isEqualTo(1);
+            assertThat(connection().remote().host()).startsWith("127.");
+        }
+    }
+
+    @Test
+    void broadcastHeartbeatReachesEveryMaster() throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                LinkClient first = client();
+                LinkClient second = client()) {
+            await("both connect", () -> first.connected() && second.connected());
+            LinkClient.sendToAll(List.of(first, second), heartbeat(1, "all is well"));
+            await("both are heard", () -> master.heartbeats.size() == 2);
+            assertThat(master.heartbeats).containsExactly(heartbeat(1, "all is well"), heartbeat(1, "all is well"));
+            assertThat(server.connections()).isEqualTo(2);
+        }
+    }
+
+    @Test
+    void reconnectsAfterMasterRestartAndSendsNewestHeartbeatFirst() throws Exception {
+        try (LinkClient client = client()) {
+            await("the failure is told", () -> client.failure() != null);
+            assertThat(client.failure())
+                    .startsWith("link to master " + endpoint + ": ")
+                    .contains("refused");
+            client.send(heartbeat(1, ""));
+            client.send(heartbeat(2, ""));
+            try (LinkServer server = server(SHORT_TIMEOUTS)) {
+                await("it connects", () -> client.connected() && master.newestHeartbeat() == 2);
+                assertThat(server.connections()).isEqualTo(1);
+            }
+            assertThat(master.heartbeats).hasSize(1);
+            await("the end is noticed", () -> !client.connected() && client.failure() != null);
+            try (LinkServer restarted = server(SHORT_TIMEOUTS)) {
+                await("it connects again", client::connected);
+                client.send(heartbeat(3, ""));
+                await("it is heard", () -> master.newestHeartbeat() == 3);
+                assertThat(restarted.connections()).isEqualTo(1);
+            }
+            await("the second end is noticed", () -> agent.events.size() == 4);
+            assertThat(agent.events.stream().map(event -> event.replaceAll(":.*", "")))
+                    .containsExactly("connected", "disconnected", "connected", "disconnected");
+        }
+    }
+
+    @Test
+    void closeFreesPortDespiteConcurrentConnects() throws Exception {
+        try (LinkClient first = client();
+                LinkClient second = client()) {
+            for (int i = 0; i < 100; i++) {
+                try (LinkServer server = server(SHORT_TIMEOUTS)) {
+                    assertThat(server.connections()).isGreaterThanOrEqualTo(0);
+                }
+            }
+            try (LinkServer server = server(SHORT_TIMEOUTS)) {
+                // A client that hasn't noticed the end of the server before still says that it is connected.
+                await("both connect", () -> first.connected() && second.connected() && server.connections() == 2);
+                assertThat(server.connections()).isEqualTo(2);
+            }
+        }
+    }
+
+    @Test
+    void dropsStaleQueuedHeartbeat() throws Exception {
+        try (LinkClient client = client(SHORT_TIMEOUTS)) {
+            client.send(heartbeat(1, ""));
+            long sentNanos = System.nanoTime();
+            await(
+                    "it is older than dead-millis",
+                    () -> System.nanoTime() - sentNanos
+                            > TimeUnit.MILLISECONDS.toNanos(SHORT_TIMEOUTS.deadMillis() + 1L));
+            try (LinkServer server = server(SHORT_TIMEOUTS)) {
+                await("it connects", client::connected);
+                client.send(heartbeat(2, ""));
+                await("the new one is heard", () -> master.newestHeartbeat() == 2);
+                assertThat(master.heartbeats).hasSize(1);
+                assertThat(server.connections()).isEqualTo(1);
+            }
+        }
+    }
+
+    @Test
+    void slowAgentGetsNewestResponseWithBoundedBuffering() throws Exception {
+        int responses = 20_000;
+        // Each differs from the last, so that none is sent as a brief answer.
+        String reason = "x".repeat(990);
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                Socket slow = new Socket()) {
+            slow.setReceiveBufferSize(16 << 10);
+            slow.connect(new InetSocketAddress(endpoint.host(), endpoint.port()));
+            await("it is connected", () -> master.agent != null);
+            slow.setSoTimeout(15_000);
+            connection().send(response(1, reason));
+            int frames = readUntil(slow.getInputStream(), MessageEncoder.frame(response(1, reason)));
+            for (int i = 2; i <= responses; i++) {
+                connection().send(response(i, reason + i));
+            }
+            frames += readUntil(slow.getInputStream(), MessageEncoder.frame(response(responses, reason + responses)));
+            assertThat(frames).isBetween(2, responses / 10);
+            assertThat(server.connections()).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void bufferingForStalledMasterIsBounded() throws Exception {
+        try (ServerSocket unresponsive = new ServerSocket()) {
+            unresponsive.setReceiveBufferSize(16 << 10);
+            unresponsive.bind(new InetSocketAddress(endpoint.host(), endpoint.port()));
+            LinkSettings longTimeouts =
+                    new LinkSettings(1000, 60_000, 1000, 60_000, 10, 10, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES);
+            try (LinkClient client = new LinkClient(
+                    endpoint, "master", null, PeerVerifier.ACCEPT_ALL, longTimeouts, loop, Ticker.SYSTEM, agent)) {
+                client.start();
+                try (Socket accepted = unresponsive.accept()) {
+                    String detail = "x".repeat(990);
+                    accepted.setSoTimeout(15_000);
+                    client.send(heartbeat(1, detail));
+                    int frames = readUntil(accepted.getInputStream(), MessageEncoder.frame(heartbeat(1, detail)));
+                    for (int i = 2; i <= 20_000; i++) {
+                        client.send(heartbeat(i, detail + i));
+                    }
+                    frames += readUntil(
+                            accepted.getInputStream(), MessageEncoder.frame(heartbeat(20_000, detail + 20_000)));
+                    assertThat(frames).isBetween(2, 2000);
+                }
+            }
+        }
+    }
+
+    @Test
+    void unresponsiveMasterStaysDisconnectedAndIsRetried() throws Exception {
+        try (ServerSocket unresponsive = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST));
+                LinkClient client = client(SHORT_TIMEOUTS);
+                Socket first = unresponsive.accept()) {
+            assertThat(first.isConnected()).isTrue();
+            try (Socket second = unresponsive.accept()) {
+                assertThat(second.isConnected()).isTrue();
+                assertThat(client.connected()).isFalse();
+                assertThat(client.failure()).contains("nothing heard from it for 300 ms");
+                assertThat(agent.events).isEmpty();
+            }
+        }
+    }
+
+    @Test
+    void detectsHalfOpenConnectionAfterDeadMillis() throws Exception {
+        HostPort target = endpoint;
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                BlackholeProxy proxy = new BlackholeProxy(target)) {
+            endpoint = proxy.endpoint();
+            try (LinkClient client = client(SHORT_TIMEOUTS)) {
+                await("it connects", client::connected);
+                assertThat(server.connections()).isEqualTo(1);
+                long blackholedNanos = System.nanoTime();
+                proxy.blackhole();
+                await("it is noticed", () -> !client.connected());
+                long detectionMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - blackholedNanos);
+                assertThat(detectionMillis)
+                        .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.deadMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
+                await("it is told", () -> agent.events.size() == 2);
+                assertThat(agent.events).containsExactly("connected", "disconnected: nothing heard from it for 300 ms");
+                System.out.println("half-open noticed after " + detectionMillis + " ms (dead-millis 300)");
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {"oversized", "endless length", "http", "not protobuf", "empty", "an answer", "bad heartbeat"})
+    void invalidFrameClosesOnlyItsConnection(String kind) throws Exception {
+        byte[] bytes = switch (kind) {
+            case "oversized" -> lengthPrefix(WireLimits.MAX_FRAME_BYTES + 1);
+            case "endless length" -> new byte[] {-1, -1, -1, -1, 1};
+            case "http" -> "GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(10).getBytes(StandardCharsets.UTF_8);
+            case "not protobuf" -> new byte[] {2, 15, 15};
+            case "empty" ->
+                delimited(MessageEncoder.ping().toBuilder().clearPing().build());
+            case "an answer" -> delimited(MessageEncoder.frame(response(1, "")));
+            case "bad heartbeat" ->
+                delimited(MessageEncoder.frame(heartbeat(1, "")).toBuilder()
+                        .setHeartbeat(MessageEncoder.frame(heartbeat(1, "")).getHeartbeat().toBuilder()
+                                .clearSighting())
+                        .build());
+            default -> throw new IllegalArgumentException(kind);
+        };
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                LinkClient good = client()) {
+            await("the good agent is connected", good::connected);
+            try (Socket bad = new Socket(endpoint.host(), endpoint.port())) {
+                bad.setSoTimeout(15_000);
+                bad.getOutputStream().write(bytes);
+                assertThat(connectionState(bad)).isEqualTo("closed");
+            }
+            await("one is left", () -> server.connections() == 1);
+            good.send(heartbeat(5, ""));
+            await("the good agent is still heard", () -> master.newestHeartbeat() == 5);
+            assertThat(master.heartbeats).hasSize(1);
+            assertThat(agent.events).containsExactly("connected");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {FormatVersion.NONE, FormatVersion.CURRENT + 1})
+    void agentWithOtherFormatVersionIsIgnoredAndSentCurrentVersion(int version) throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                Socket socket = new Socket(endpoint.host(), endpoint.port())) {
+            socket.setSoTimeout(15_000);
+            socket.getOutputStream().write(delimited(withVersion(MessageEncoder.frame(heartbeat(1, "")), version)));
+            assertThat(LinkFrame.parseDelimitedFrom(socket.getInputStream()).getFormatVersion())
+                    .isEqualTo(FormatVersion.CURRENT);
+            assertThat(master.heartbeats).isEmpty();
+            assertThat(server.limits().rejections()).containsEntry("protocol", 1L);
+        }
+    }
+
+    @Test
+    void masterWithOtherFormatVersionIsIgnoredAndReported() throws Exception {
+        int version = FormatVersion.CURRENT + 1;
+        try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST));
+                LinkClient client = client();
+                Socket accepted = other.accept()) {
+            accepted.getOutputStream().write(delimited(withVersion(MessageEncoder.frame(response(1, "")), version)));
+            await("the failure is reported", () -> client.failure() != null);
+            assertThat(client.failure())
+                    .isEqualTo("link to master " + endpoint + ": the other end has format version " + version
+                            + ", but this process requires format version " + FormatVersion.CURRENT
+                            + "; install the same release on all masters and agents");
+            assertThat(agent.responses).isEmpty();
+            assertThat(agent.events).isEmpty();
+        }
+    }
+
+    @Test
+    void connectivityCheckComparesFormatVersions() throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS)) {
+            assertThat(TlsConnectivityCheck.run(endpoint, null, "g", "m", 15_000))
+                    .isNull();
+            assertThat(server.limits().rejections()).containsEntry("protocol", 0L);
+        }
+        int version = FormatVersion.CURRENT + 1;
+        try (ServerSocket other = new ServerSocket(endpoint.port(), 50, InetAddress.getByName(HOST))) {
+            var problem = CompletableFuture.supplyAsync(
+                    () -> String.valueOf(TlsConnectivityCheck.run(endpoint, null, "g", "m", 15_000)));
+            try (Socket accepted = other.accept()) {
+                accepted.getOutputStream().write(delimited(withVersion(MessageEncoder.pong(), version)));
+                assertThat(problem.get())
+                        .contains(ProblemCode.FORMAT_VERSION_MISMATCH.name(), "format version " + version);
+            }
+        }
+    }
+
+    private static LinkFrame withVersion(LinkFrame frame, int version) {
+        return frame.toBuilder().setFormatVersion(version).build();
+    }
+
+    @Test
+    void decodesFrameSentByteByByte() throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                Socket socket = new Socket(endpoint.host(), endpoint.port())) {
+            socket.setTcpNoDelay(true);
+            for (byte b : delimited(MessageEncoder.frame(heartbeat(9, "x".repeat(300))))) {
+                socket.getOutputStream().write(b);
+            }
+            await("it is heard", () -> master.newestHeartbeat() == 9);
+            assertThat(server.connections()).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void closesIdleConnection() throws Exception {
+        try (LinkServer server =
+                        server(new LinkSettings(50, 300, 1000, 200, 10, 10, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES));
+                Socket idle = new Socket(endpoint.host(), endpoint.port())) {
+            idle.setSoTimeout(15_000);
+            assertThat(connectionState(idle)).isEqualTo("closed");
+            await("it is gone", () -> server.connections() == 0);
+            await("it is told", () -> master.events.equals(List.of("connected", "disconnected")));
+        }
+    }
+
+    @Test
+    void rejectsConnectionOverLimitUntilSlotIsFree() throws Exception {
+        try (LinkServer server = server(
+                        new LinkSettings(50, 300, 1000, 60_000, 10, 1, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES));
+                Socket first = new Socket(endpoint.host(), endpoint.port())) {
+            await("the first is connected", () -> server.connections() == 1);
+            try (Socket second = new Socket(endpoint.host(), endpoint.port())) {
+                second.setSoTimeout(15_000);
+                assertThat(connectionState(second)).isEqualTo("closed");
+            }
+            assertThat(server.connections()).isEqualTo(1);
+            first.shutdownOutput();
+            await("the first has left", () -> server.connections() == 0);
+            try (LinkClient later = client()) {
+                await("another may come", later::connected);
+            }
+        }
+    }
+
+    @Test
+    void bindFailureNamesAddress() throws Exception {
+        try (LinkServer server = server(SHORT_TIMEOUTS);
+                LinkServer second = new LinkServer(endpoint, null, SHORT_TIMEOUTS, 1, Ticker.SYSTEM, master)) {
+            assertThat(server.connections()).isZero();
+            assertThatThrownBy(second::start)
+                    .isInstanceOf(IOException.class)
+                    .hasMessageStartingWith("link: can't listen on " + endpoint + ": ")
+                    .hasMessageContaining("in use");
+        }
+    }
+
+    @Test
+    void sendAfterCloseIsHarmless() throws Exception {
+        LinkClient client;
+        try (LinkServer server = server(SHORT_TIMEOUTS)) {
+            client = client();
+            await("it connects", client::connected);
+            assertThat(server.connections()).isEqualTo(1);
+        }
+        connection().send(response(1, ""));
+        client.close();
+        loop.close();
+        client.send(heartbeat(1, ""));
+        assertThat(agent.responses).isEmpty();
+    }
+
+    @Test
+    void settingsAreDerivedFromTiming() {
+        Timing fast = Timing.Profile.FAST.timing();
+        assertThat(LinkSettings.of(fast))
+                .isEqualTo(new LinkSettings(
+                        333, 1332, 1500, 10_000, 16_000, 2_000, 400, 1_000, WireLimits.MAX_FRAME_BYTES));
+    }
+
+    @Test
+    void printsLatency() throws Exception {
+        LinkSettings highRate =
+                new LinkSettings(1_000, 60_000, 60_000, 60_000, 100, 100, 10_000, 10_000, WireLimits.MAX_FRAME_BYTES);
+        try (LinkServer server = server(highRate);
+                LinkClient client = client(highRate)) {
+            await("it connects", client::connected);
+            assertThat(server.connections()).isEqualTo(1);
+            int rounds = 3000;
+            long[] heartbeatNanos = new long[rounds];
+            long[] roundTripNanos = new long[rounds];
+            for (int i = 0; i < rounds; i++) {
+                long sequence = i + 1L;
+                long sentNanos = System.nanoTime();
+                client.send(heartbeat(sequence, ""));
+                spinUntil(() -> master.newestHeartbeat() == sequence);
+                heartbeatNanos[i] = System.nanoTime() - sentNanos;
+                connection().send(response(sequence, ""));
+                spinUntil(() -> agent.newestResponse() == sequence);
+                roundTripNanos[i] = System.nanoTime() - sentNanos;
+            }
+            assertThat(master.heartbeats).hasSize(rounds);
+            System.out.println("heartbeat send -> heard: " + percentiles(heartbeatNanos));
+            System.out.println("heartbeat send -> answer heard: " + percentiles(roundTripNanos));
+        }
+    }
+
+    private static void spinUntil(java.util.function.BooleanSupplier condition) {
+        long start = System.nanoTime();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime() - start).isLessThan(TimeUnit.SECONDS.toNanos(15));
+            Thread.onSpinWait();
+        }
+    }
+
+    private static String percentiles(long[] nanos) {
+        Arrays.sort(nanos);
+        return "p50 " + nanos[nanos.length / 2] / 1000 + " us, p99 " + nanos[nanos.length * 99 / 100] / 1000 + " us";
+    }
+
+    private AgentConnection connection() {
+        return java.util.Objects.requireNonNull(master.agent);
+    }
+
+    private static byte[] lengthPrefix(int length) {
+        return new byte[] {(byte) (length | 0x80), (byte) (length >> 7 | 0x80), (byte) (length >> 14)};
+    }
+
+    private static byte[] delimited(org.haarbiter.common.protocol.LinkFrame frame) throws IOException {
+        java.io.ByteArrayOutputStream out = new java.io.ByteArrayOutputStream();
+        frame.writeDelimitedTo(out);
+        return out.toByteArray();
+    }
+
+    /** Reads until the other end closes; a timeout says that it didn't. */
+    private static String connectionState(Socket socket) throws IOException {
+        try {
+            return socket.getInputStream().read() < 0 ? "closed" : "answered";
+        } catch (java.net.SocketTimeoutException e) {
+            return "still open";
+        } catch (IOException e) {
+            // What the server hadn't read when it closed makes the kernel say so with a reset.
+            return "closed";
+        }
+    }
+
+    private static int readUntil(InputStream in, org.haarbiter.common.protocol.LinkFrame last) throws IOException {
+        for (int frames = 1; ; frames++) {
+            var frame = org.haarbiter.common.protocol.LinkFrame.parseDelimitedFrom(in);
+            if (frame == null) {
+                throw new IOException("closed after " + frames + " frames, before the newest came");
+            }
+            if (frame.equals(last)) {
+                return frames;
+            }
+        }
+    }
+
+    @Test
+    void progressOnlyChangeIsSentAsDeltaAndReassembled() throws Exception {
+        Heartbeat first = heartbeat(1, "all is well");
+        Heartbeat second = new Heartbeat(
+                first.session(),
+                2,
+                1,
+                first.report().withProgress(first.report().received(), "", 7, 8, 9, 10));
+        LinkFrame delta = Objects.requireNonNull(MessageEncoder.delta(second, first));
+        assertThat(delta.getSerializedSize())
+                .isLessThan(MessageEncoder.frame(second).getSerializedSize() / 2);
+        assertThat(MessageEncoder.delta(heartbeat(2, "all is not well"), first)).isNull();
+        assertThat(MessageEncoder.delta(response(2, "stop"), response(1, "go on")))
+                .isNull();
+        assertThat(new MessageDecoder().heartbeat(delta.getBrief()))
+                .as("without its basis")
+                .isNull();
+
+        List<Heartbeat> heartbeats = List.of(
+                first,
+                second,
+                heartbeat(3, "all is not well"),
+                heartbeat(4, "all is not well"),
+                heartbeat(5, "all is well"));
+        List<HeartbeatResponse> responses = List.of(
+                response(1, "go on"),
+                response(2, "go on"),
+                response(3, "stop"),
+                response(4, "stop"),
+                response(5, "go on"));
+        try (LinkServer server = server(LONG_TIMEOUTS);
+                LinkClient client = client()) {
+            for (int i = 0; i < heartbeats.size(); i++) {
+                int count = i + 1;
+                client.send(heartbeats.get(i));
+                await("the heartbeat is heard", () -> master.heartbeats.size() == count);
+                connection().send(responses.get(i));
+                await("the answer is heard", () -> agent.responses.size() == count);
+            }
+            assertThat(master.heartbeats).containsExactlyElementsOf(heartbeats);
+            assertThat(agent.responses).containsExactlyElementsOf(responses);
+            assertThat(server.connections()).isEqualTo(1);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package org.haarbiter.common.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.protocol.WireLimits;
+import org.jspecify.annotations.Nullable;
+
+/** Listens at both ends and keeps what was said, in order; and what the link's tests say and wait for. */
+public final class RecordingLinkListener implements LinkServerListener, LinkClientListener {
+    public static final String HOST = "127.0.71.1";
+    /** Quick, so that tests of silence don't take long. */
+    public static final LinkSettings SHORT_TIMEOUTS =
+            new LinkSettings(50, 300, 1000, 60_000, 100, 100, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES);
+    /** Nobody is given up while a test lasts, however slow the machine is. */
+    static final LinkSettings LONG_TIMEOUTS =
+            new LinkSettings(1_000, 60_000, 60_000, 60_000, 100, 100, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES);
+
+    public final List<Heartbeat> heartbeats = new CopyOnWriteArrayList<>();
+    final List<HeartbeatResponse> responses = new CopyOnWriteArrayList<>();
+    final List<PeerLeaseRequest> requests = new CopyOnWriteArrayList<>();
+    final List<PeerLeaseResponse> peerResponses = new CopyOnWriteArrayList<>();
+    public final List<String> events = new CopyOnWriteArrayList<>();
+    public volatile @Nullable AgentConnection agent;
+
+    @Override
+    public void onConnected(AgentConnection connection) {
+        agent = connection;
+        events.add("connected");
+    }
+
+    @Override
+    public void onHeartbeat(AgentConnection connection, Heartbeat heartbeat, long arrivedNanos) {
+        heartbeats.add(heartbeat);
+    }
+
+    @Override
+    public void onRequest(AgentConnection connection, PeerLeaseRequest request) {
+        requests.add(request);
+        connection.send(new PeerLeaseResponse("b", request.session(), request.round(), request.epoch(), true, ""));
+    }
+
+    @Override
+    public void onDisconnected(AgentConnection connection) {
+        events.add("disconnected");
+    }
+
+    @Override
+    public void onConnected(HostPort master) {
+        events.add("connected");
+    }
+
+    @Override
+    public void onResponse(HostPort master, HeartbeatResponse response) {
+        responses.add(response);
+    }
+
+    @Override
+    public void onResponse(HostPort peer, PeerLeaseResponse response) {
+        peerResponses.add(response);
+    }
+
+    @Override
+    public void onDisconnected(HostPort master, String reason) {
+        events.add("disconnected: " + reason);
+    }
+
+    public long newestHeartbeat() {
+        return heartbeats.isEmpty() ? -1 : heartbeats.get(heartbeats.size() - 1).sequence();
+    }
+
+    public long newestResponse() {
+        return responses.isEmpty() ? -1 : responses.get(responses.size() - 1).sequence();
+    }
+
+    public static Heartbeat heartbeat(long sequence, String detail) {
+        return new Heartbeat(
+                1,
+                sequence,
+                new MemberReport(
+                        new MemberReport.Identity(
+                                "g", "m", "north", "mysql", PositionKind.MYSQL_GTID, new HostPort("10.0.0.1", 3306)),
+                        new ServerStatus(ServerState.RUNNING, detail, "", "", "8.4", true),
+                        new ReplicationStatus(null, false, false, "", "", -1, -1),
+                        new MemberReport.Epochs(1, 1, 0, 0, 1),
+                        new AckStatus(-1, 0, -1),
+                        new MemberReport.DataStatus(true, false, "", false),
+                        100,
+                        PeerLeaseStatus.NONE,
+                        WatchdogStatus.NONE,
+                        null,
+                        List.of(),
+                        Eligibility.UNKNOWN));
+    }
+
+    public static HeartbeatResponse response(long sequence, String reason) {
+        return new HeartbeatResponse(
+                1, sequence, new Goal(1, 1, TargetRole.PRIMARY, null, "", 1000, 0, false, "", PeerList.NONE, reason));
+    }
+
+    public static void await(String description, BooleanSupplier condition) {
+        long start = System.nanoTime();
+        while (!condition.getAsBoolean()) {
+            assertThat(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start))
+                    .as("seconds waited until " + description)
+                    .isLessThan(60);
+            LockSupport.parkNanos(500_000);
+        }
+    }
+}

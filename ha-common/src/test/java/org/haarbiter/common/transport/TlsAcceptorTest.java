@@ -1,0 +1,168 @@
+package org.haarbiter.common.transport;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.haarbiter.common.transport.RecordingLinkListener.HOST;
+import static org.haarbiter.common.transport.RecordingLinkListener.LONG_TIMEOUTS;
+import static org.haarbiter.common.transport.RecordingLinkListener.await;
+import static org.haarbiter.common.transport.RecordingLinkListener.heartbeat;
+
+import io.netty.channel.embedded.EmbeddedChannel;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CountDownLatch;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.PeerVerifier;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Somebody without a certificate at the port for agents, while agents are connected and connect again. */
+class TlsAcceptorTest {
+    private static final int READ_TIMEOUT_MILLIS = 10_000;
+
+    @TempDir
+    Path directory;
+
+    private final RecordingLinkListener master = new RecordingLinkListener();
+    private final RecordingLinkListener agent = new RecordingLinkListener();
+    private final LinkLoop loop = new LinkLoop();
+    private final List<Socket> unauthenticatedClients = new ArrayList<>();
+    private HostPort endpoint = new HostPort(HOST, 1);
+    private @Nullable TlsContext masterTls;
+    private @Nullable TlsContext agentTls;
+
+    @BeforeEach
+    void issueCertificates() throws Exception {
+        TestCa ca = new TestCa(directory, "ours");
+        masterTls = TlsContext.load(ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
+        agentTls = TlsContext.load(ca.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
+        endpoint = FreeEndpoint.at(HOST);
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        for (Socket socket : unauthenticatedClients) {
+            socket.close();
+        }
+        loop.close();
+    }
+
+    private LinkServer server(Ticker ticker) throws IOException {
+        LinkServer server = new LinkServer(endpoint, masterTls, LONG_TIMEOUTS, 1, ticker, master);
+        server.start();
+        return server;
+    }
+
+    private LinkClient client() {
+        LinkClient client = new LinkClient(
+                endpoint, "master", agentTls, PeerVerifier.ACCEPT_ALL, LONG_TIMEOUTS, loop, Ticker.SYSTEM, agent);
+        client.start();
+        return client;
+    }
+
+    private Socket connectUnauthenticated(String localAddress) throws IOException {
+        Socket socket = new Socket();
+        unauthenticatedClients.add(socket);
+        socket.setSoTimeout(READ_TIMEOUT_MILLIS);
+        socket.bind(new InetSocketAddress(InetAddress.getByName(localAddress), 0));
+        socket.connect(new InetSocketAddress(endpoint.host(), endpoint.port()));
+        return socket;
+    }
+
+    @Test
+    void slowHandshakeDoesNotBlockHeartbeats() throws Exception {
+        try (LinkServer server = server(Ticker.SYSTEM);
+                LinkClient early = client()) {
+            await("an agent is there", early::connected);
+            early.send(heartbeat(1, ""));
+            await("the first is heard", () -> master.newestHeartbeat() == 1);
+            CountDownLatch release = new CountDownLatch(1);
+            server.handshakeExecutor(new EmbeddedChannel()).execute(() -> {
+                try {
+                    release.await();
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                }
+            });
+            try (LinkClient late = client()) {
+                await("another agent knocks", () -> server.connections() == 2);
+                early.send(heartbeat(2, ""));
+                await("the next is heard", () -> master.newestHeartbeat() == 2);
+                assertThat(late.connected()).isFalse();
+                release.countDown();
+                await("the other agent is let in", late::connected);
+            } finally {
+                release.countDown();
+            }
+        }
+    }
+
+    @Test
+    void handshakeFloodIsRateLimitedPerAddress() throws Exception {
+        // The clock stands still: nobody gets anything back.
+        try (LinkServer server = server(() -> 1)) {
+            for (int i = 0; i < TlsAcceptor.UNKNOWN_BURST + 20; i++) {
+                try (Socket socket = connectUnauthenticated("127.0.71.66")) {
+                    socket.getOutputStream().write("no handshake".getBytes(StandardCharsets.US_ASCII));
+                    socket.getInputStream().readAllBytes();
+                } catch (SocketException reset) {
+                    // Turned away before anything was read.
+                    assertThat(i).isGreaterThanOrEqualTo(0);
+                }
+                await("it is gone", () -> server.connections() == 0);
+            }
+            assertThat(server.limits().rejections()).containsEntry("rate", 20L);
+            try (LinkClient client = client()) {
+                await("an agent elsewhere is let in", client::connected);
+            }
+        }
+    }
+
+    private void saturateWithUnauthenticatedClients(LinkServer server) throws IOException {
+        for (int i = 0; i < LONG_TIMEOUTS.maxConnections(); i++) {
+            connectUnauthenticated("127.0.71." + (80 + i % 20));
+        }
+        await(
+                "strangers are turned away",
+                () -> !Objects.equals(server.limits().rejections().get("rate"), 0L));
+    }
+
+    @Test
+    void idleUnauthenticatedClientsDoNotBlockKnownAddress() throws Exception {
+        try (LinkServer server = server(Ticker.SYSTEM)) {
+            server.addKnownAddress(InetAddress.getLoopbackAddress());
+            saturateWithUnauthenticatedClients(server);
+            try (LinkClient client = client()) {
+                await("it is let in", client::connected);
+            }
+        }
+    }
+
+    @Test
+    void idleUnauthenticatedClientsDoNotBlockReconnectingAgent() throws Exception {
+        try (LinkServer server = server(Ticker.SYSTEM)) {
+            try (LinkClient client = client()) {
+                await("it is known", client::connected);
+            }
+            await("it is gone", () -> server.connections() == 0);
+            saturateWithUnauthenticatedClients(server);
+            try (LinkClient client = client()) {
+                await("it is let in again", client::connected);
+            }
+        }
+    }
+}

@@ -1,5 +1,0 @@
-/** Readers of what comes from the network, under fire. */
-@NullMarked
-package org.haarbiter.fuzz;
-
-import org.jspecify.annotations.NullMarked;

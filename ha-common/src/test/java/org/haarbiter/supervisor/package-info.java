@@ -1,4 +1,0 @@
-@NullMarked
-package org.haarbiter.supervisor;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,284 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.haarbiter.common.api.ReportView;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
+import org.jspecify.annotations.Nullable;
+
+/** Reckons from the switch log how long groups took no writes. Pure; for one report. */
+final class AvailabilityReport {
+    private static final String MICROS_SUFFIX = "_micros";
+    private static final int MAX_OUTAGES = 1_000;
+
+    /** A group's time with its primary at a site. */
+    private static final class Totals {
+        long observedMillis;
+        long downMillis;
+        int failovers;
+        int switchovers;
+        long longestMillis;
+        boolean lowerBound;
+
+        void add(Totals other) {
+            observedMillis += other.observedMillis;
+            downMillis += other.downMillis;
+            failovers += other.failovers;
+            switchovers += other.switchovers;
+            longestMillis = Math.max(longestMillis, other.longestMillis);
+            lowerBound |= other.lowerBound;
+        }
+
+        ReportView.Row toLine(String name) {
+            double availability = observedMillis <= 0 ? 1 : 1 - Math.min(1, (double) downMillis / observedMillis);
+            return new ReportView.Row(
+                    name, availability, observedMillis, downMillis, failovers, switchovers, longestMillis, lowerBound);
+        }
+    }
+
+    private final @Nullable String site;
+    private final long fromMillis;
+    private final long toMillis;
+    private final TreeMap<String, TreeMap<String, Totals>> totalsByGroup = new TreeMap<>();
+    private final List<ReportView.Outage> outages = new ArrayList<>();
+    private final TreeMap<String, List<Double>> phases = new TreeMap<>();
+
+    private AvailabilityReport(@Nullable String site, long fromMillis, long toMillis) {
+        this.site = site;
+        this.fromMillis = fromMillis;
+        this.toMillis = toMillis;
+    }
+
+    /** The event without its evidence, which is most of an entry; null if the report doesn't need the event at all. */
+    static @Nullable AuditEvent stripEvidence(AuditEvent event) {
+        if (SwitchStep.of(event) == null) {
+            return null;
+        }
+        TreeMap<String, String> details = new TreeMap<>(event.details());
+        details.keySet().removeIf(name -> name.startsWith("saw_") || name.equals("evidence"));
+        return new AuditEvent(
+                event.index(),
+                event.wallMillis(),
+                event.group(),
+                event.epoch(),
+                event.kind(),
+                event.by(),
+                event.text(),
+                details);
+    }
+
+    /**
+     * Computes the report.
+     *
+     * @param events the events, oldest first; none that is {@link #stripEvidence} is missing since {@code fromMillis}
+     * @param group the only group to report on; null for all
+     * @param site counts only the time while the primary was in this site; null for all sites
+     * @param fromMillis the period's start, wall clock in ms
+     * @param toMillis the period's end, wall clock in ms
+     */
+    static ReportView of(
+            List<AuditEvent> events,
+            ClusterState state,
+            MasterInfo masterInfo,
+            @Nullable String group,
+            @Nullable String site,
+            long fromMillis,
+            long toMillis) {
+        AvailabilityReport report = new AvailabilityReport(site, Math.min(fromMillis, toMillis), toMillis);
+        for (Group each : state.groups().values()) {
+            if (group == null || group.equals(each.name())) {
+                report.addGroup(
+                        each,
+                        events.stream()
+                                .filter(e -> e.group().equals(each.name()) && SwitchStep.of(e) != null)
+                                .toList());
+            }
+        }
+        return report.build(masterInfo);
+    }
+
+    private void addGroup(Group group, List<AuditEvent> events) {
+        long sinceMillis = fromMillis;
+        String primary = firstPrimary(group, events);
+        AuditEvent startEvent = null;
+        String candidate = "";
+        WriteOutage ongoing = null;
+        TreeMap<Long, TreeMap<String, Double>> phasesByEpoch = new TreeMap<>();
+        for (AuditEvent event : events) {
+            // Of a later entry of the same switch the same again.
+            event.details().forEach((name, value) -> {
+                if (name.endsWith(MICROS_SUFFIX)) {
+                    phasesByEpoch
+                            .computeIfAbsent(event.epoch(), k -> new TreeMap<>())
+                            .put(
+                                    name.substring(0, name.length() - MICROS_SUFFIX.length()),
+                                    Long.parseLong(value) / 1_000.0);
+                }
+            });
+            long atMillis = event.wallMillis();
+            switch (Objects.requireNonNull(SwitchStep.of(event))) {
+                case GROUP_ADOPTED -> {
+                    sinceMillis = atMillis;
+                    primary = event.details().getOrDefault("primary", primary);
+                }
+                case SWITCH_STARTED -> {
+                    // A failover that supersedes a switchover is the cause to report.
+                    if (ongoing == null || ongoing.switchover()) {
+                        startEvent = event;
+                    }
+                    ongoing = WriteOutage.of(event);
+                    candidate = "";
+                }
+                case CANDIDATE_CHOSEN -> candidate = event.details().getOrDefault("candidate", "");
+                case SWITCH_COMPLETED -> {
+                    WriteOutage finished = ongoing != null ? ongoing : WriteOutage.of(event);
+                    if (finished != null) {
+                        // If the switch began before the period, the first known primary is the new one.
+                        String newPrimary = startEvent == null ? primary : candidate;
+                        addOutage(group, startEvent, event.epoch(), finished, primary, newPrimary, atMillis, true);
+                    }
+                    if (!candidate.isEmpty() && !candidate.equals(primary)) {
+                        totalsFor(group, primary).observedMillis +=
+                                Math.max(0, atMillis - Math.max(sinceMillis, fromMillis));
+                        sinceMillis = atMillis;
+                        primary = candidate;
+                    }
+                    startEvent = null;
+                    ongoing = null;
+                    candidate = "";
+                }
+                case SWITCH_ABANDONED -> candidate = "";
+                case NAMES_PUBLISHED -> {
+                    // Only measured.
+                }
+            }
+        }
+        // An adoption has some of a switch's phases, and nobody waits for them.
+        events.stream()
+                .filter(event -> SwitchStep.of(event) == SwitchStep.GROUP_ADOPTED)
+                .forEach(event -> phasesByEpoch.remove(event.epoch()));
+        phasesByEpoch
+                .values()
+                .forEach(phaseMillis -> phaseMillis.forEach((name, millis) ->
+                        phases.computeIfAbsent(name, k -> new ArrayList<>()).add(millis)));
+        WriteOutage unfinished =
+                ongoing != null ? ongoing : group.pendingHooks().outage();
+        if (unfinished != null) {
+            addOutage(group, startEvent, group.epoch(), unfinished, primary, "", toMillis, false);
+        }
+        totalsFor(group, primary).observedMillis += Math.max(0, toMillis - Math.max(sinceMillis, fromMillis));
+    }
+
+    private static String firstPrimary(Group group, List<AuditEvent> events) {
+        for (AuditEvent event : events) {
+            String oldPrimary = event.details().getOrDefault("from", "");
+            if (!oldPrimary.isEmpty()) {
+                return oldPrimary;
+            }
+        }
+        return group.primary();
+    }
+
+    /**
+     * Counts an outage.
+     *
+     * @param startEvent null if the switch began before the period, whose events are the only ones read
+     * @param lastEpoch the epoch to report in that case
+     */
+    private void addOutage(
+            Group group,
+            @Nullable AuditEvent startEvent,
+            long lastEpoch,
+            WriteOutage outage,
+            String primary,
+            String newPrimary,
+            long endMillis,
+            boolean finished) {
+        if (endMillis < fromMillis) {
+            return;
+        }
+        long millis = Math.min(outage.totalMillis(endMillis), endMillis - fromMillis);
+        Totals totals = totalsFor(group, primary);
+        totals.downMillis += millis;
+        totals.longestMillis = Math.max(totals.longestMillis, millis);
+        totals.lowerBound |= outage.isLowerBound(endMillis);
+        if (outage.switchover()) {
+            totals.switchovers++;
+        } else {
+            totals.failovers++;
+        }
+        if (site == null || site.equals(siteOf(group, primary))) {
+            outages.add(new ReportView.Outage(
+                    group.name(),
+                    startEvent == null ? lastEpoch : startEvent.epoch(),
+                    siteOf(group, primary),
+                    outage.switchover(),
+                    startEvent == null ? "" : primary,
+                    newPrimary,
+                    SwitchHistory.outageView(outage, endMillis, null),
+                    finished,
+                    startEvent == null ? "" : startEvent.by(),
+                    startEvent == null ? "the switch began before this period" : startEvent.text()));
+        }
+    }
+
+    private Totals totalsFor(Group group, String primary) {
+        return totalsByGroup
+                .computeIfAbsent(group.name(), k -> new TreeMap<>())
+                .computeIfAbsent(siteOf(group, primary), k -> new Totals());
+    }
+
+    private static String siteOf(Group group, String member) {
+        Member found = group.members().get(member);
+        return found == null ? "" : found.site();
+    }
+
+    private ReportView build(MasterInfo masterInfo) {
+        List<ReportView.Row> groups = new ArrayList<>();
+        TreeMap<String, Totals> sites = new TreeMap<>();
+        totalsByGroup.forEach((group, bySite) -> {
+            Totals groupTotals = new Totals();
+            bySite.forEach((name, totals) -> {
+                if (site == null || site.equals(name)) {
+                    groupTotals.add(totals);
+                    sites.computeIfAbsent(name, k -> new Totals()).add(totals);
+                }
+            });
+            if (groupTotals.observedMillis > 0) {
+                groups.add(groupTotals.toLine(group));
+            }
+        });
+        outages.sort(Comparator.comparingLong(
+                        (ReportView.Outage outage) -> outage.outage().startedAtMillis())
+                .reversed());
+        List<ReportView.Phase> phaseStats = new ArrayList<>();
+        for (Map.Entry<String, List<Double>> phase : phases.entrySet()) {
+            List<Double> sorted = new ArrayList<>(phase.getValue());
+            Collections.sort(sorted);
+            int count = sorted.size();
+            double median = (sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2;
+            phaseStats.add(new ReportView.Phase(phase.getKey(), count, median, sorted.get(count - 1)));
+        }
+        return new ReportView(
+                masterInfo.cluster(),
+                masterInfo.name(),
+                fromMillis,
+                toMillis,
+                groups,
+                sites.entrySet().stream()
+                        .map(entry -> entry.getValue().toLine(entry.getKey()))
+                        .toList(),
+                outages.subList(0, Math.min(MAX_OUTAGES, outages.size())),
+                phaseStats);
+    }
+}

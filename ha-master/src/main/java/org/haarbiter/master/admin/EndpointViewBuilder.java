@@ -1,0 +1,192 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.common.api.EndpointGroupSpec;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.state.CheckedEndpoint;
+import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.EndpointWeights;
+import org.jspecify.annotations.Nullable;
+
+/** Describes a group of endpoints for operators. Must be used on the arbiter's thread. */
+final class EndpointViewBuilder {
+    private final Arbiter arbiter;
+    private final EndpointGroup group;
+    private final long nowNanos;
+    private final EndpointWeights weights;
+
+    EndpointViewBuilder(
+            Arbiter arbiter, EndpointGroup group, SortedMap<String, List<String>> sitesByRegion, long nowNanos) {
+        this.arbiter = arbiter;
+        this.group = group;
+        this.nowNanos = nowNanos;
+        this.weights = EndpointWeights.of(group, sitesByRegion);
+    }
+
+    EndpointGroupView build() {
+        List<EndpointGroupView.EndpointView> endpoints = new ArrayList<>();
+        SortedMap<String, Integer> shares = weights.overallShares(group.loads());
+        group.endpoints()
+                .forEach((name, endpoint) -> endpoints.add(endpointView(name, endpoint, shares.getOrDefault(name, 0))));
+        return new EndpointGroupView(group.name(), spec(), endpoints, weights.perMille(), problems());
+    }
+
+    private EndpointGroupView.EndpointView endpointView(String name, CheckedEndpoint endpoint, int sharePerMille) {
+        CheckedEndpoint.State state = endpoint.state();
+        CheckedEndpoint.ManualOverride override = state.override();
+        List<EndpointGroupView.CheckResult> results = new ArrayList<>();
+        arbiter.findingsOf(group, name, nowNanos).forEach((master, result) -> results.add(resultView(master, result)));
+        return new EndpointGroupView.EndpointView(
+                name,
+                endpoint.address(),
+                endpoint.site(),
+                Views.label(state.health()),
+                state.sinceMillis(),
+                state.reason(),
+                state.served(),
+                override == null ? "" : override.mode().describe(),
+                override == null ? "" : override.actor(),
+                override == null ? "" : override.reason(),
+                sharePerMille,
+                results);
+    }
+
+    private static EndpointGroupView.CheckResult resultView(
+            String master, EndpointReport.@Nullable CheckResult result) {
+        return result == null
+                ? new EndpointGroupView.CheckResult(master, "unknown", "")
+                : new EndpointGroupView.CheckResult(
+                        master, result.healthy() ? "healthy" : "unhealthy", result.detail());
+    }
+
+    private EndpointGroupSpec spec() {
+        EndpointCheck check = group.check();
+        TreeMap<String, EndpointGroupSpec.Endpoint> endpoints = new TreeMap<>();
+        group.endpoints()
+                .forEach((name, endpoint) -> endpoints.put(
+                        name,
+                        new EndpointGroupSpec.Endpoint(
+                                endpoint.address(),
+                                endpoint.site(),
+                                endpoint.weight(),
+                                endpoint.order(),
+                                endpoint.capacity())));
+        return new EndpointGroupSpec(
+                group.ttlSeconds(),
+                Views.label(group.mode()),
+                group.minHealthy(),
+                new EndpointGroupSpec.Check(
+                        Views.label(check.kind()),
+                        check.port(),
+                        check.path(),
+                        check.host(),
+                        check.expectedStatus(),
+                        check.expectedBody(),
+                        check.verifyCertificate(),
+                        check.intervalMillis(),
+                        check.timeoutMillis(),
+                        check.rise(),
+                        check.fall()),
+                group.loads(),
+                endpoints);
+    }
+
+    /** The group's problems, worst first. Their subject is the group. */
+    List<Problem> problems() {
+        List<Problem> problems = new ArrayList<>();
+        group.endpoints().forEach((name, endpoint) -> {
+            Problem problem = problem(name, endpoint);
+            if (problem != null) {
+                problems.add(problem);
+            }
+        });
+        problems.addAll(weights.capacityProblems());
+        if (arbiter.isLeader()) {
+            problems.addAll(checkerProblems());
+        }
+        if (arbiter.state().fleetPause() != null) {
+            problems.add(Remedy.run("To end the pause", "resume --fleet")
+                    .problem(
+                            ProblemCode.FAILOVER_PAUSED,
+                            Severity.CRITICAL,
+                            "The fleet is paused, so health checks neither remove nor restore endpoints."));
+        }
+        problems.replaceAll(problem -> problem.withSubject(group.name()));
+        return Views.worstFirst(problems);
+    }
+
+    private @Nullable Problem problem(String name, CheckedEndpoint endpoint) {
+        String subject = name + " (" + endpoint.address() + ")";
+        if (endpoint.state().health() == CheckedEndpoint.Health.UNHEALTHY) {
+            String message = Problem.withPeriod(
+                    subject + " is unhealthy: " + endpoint.state().reason());
+            String remedy = "Fix the endpoint. It returns automatically once its checks pass.";
+            if (!endpoint.state().served()) {
+                return Problem.warning(ProblemCode.ENDPOINT_UNHEALTHY, message, remedy);
+            }
+            String cause = endpoint.state().override() == null
+                    ? "there are fewer than " + Math.max(1, group.minHealthy()) + " healthy endpoints."
+                    : "it is held in.";
+            return Problem.critical(
+                    ProblemCode.ENDPOINT_UNHEALTHY,
+                    message + " Clients are still sent to it, because " + cause,
+                    remedy);
+        }
+        return endpoint.state().health() == CheckedEndpoint.Health.UNCHECKED
+                ? Problem.warning(
+                        ProblemCode.ENDPOINT_UNCHECKED,
+                        subject + " has not been checked by a majority of the masters yet.",
+                        "")
+                : null;
+    }
+
+    /** The problems with the checking masters: too few of them report for a judgement, or they disagree. */
+    private List<Problem> checkerProblems() {
+        List<Problem> problems = new ArrayList<>();
+        TreeMap<String, Integer> missingResults = new TreeMap<>();
+        int masterCount = 0;
+        for (String name : group.endpoints().keySet()) {
+            List<String> healthy = new ArrayList<>();
+            List<String> unhealthy = new ArrayList<>();
+            Map<String, EndpointReport.@Nullable CheckResult> results = arbiter.findingsOf(group, name, nowNanos);
+            masterCount = results.size();
+            results.forEach((master, result) -> {
+                if (result == null) {
+                    missingResults.merge(master, 1, Integer::sum);
+                } else if (result.healthy()) {
+                    healthy.add(master);
+                } else {
+                    unhealthy.add(master + ": " + result.detail());
+                }
+            });
+            if (!healthy.isEmpty() && !unhealthy.isEmpty()) {
+                problems.add(Problem.warning(
+                        ProblemCode.ENDPOINT_CHECKS_DISAGREE,
+                        Problem.withPeriod("The masters disagree about " + name + ": " + String.join(", ", healthy)
+                                + " can use it, and " + String.join("; ", unhealthy)),
+                        "Check the network between the masters and the endpoint."));
+            }
+        }
+        missingResults.values().removeIf(count -> count < group.endpoints().size());
+        if (masterCount - missingResults.size() < masterCount / 2 + 1) {
+            problems.add(Problem.warning(
+                    ProblemCode.ENDPOINT_UNCHECKED,
+                    "Too few of the " + masterCount
+                            + " masters report check results, so endpoint health is not updated."
+                            + " No results come from " + String.join(", ", missingResults.keySet()) + ".",
+                    "Check these masters with 'hactl master list'."));
+        }
+        return problems;
+    }
+}

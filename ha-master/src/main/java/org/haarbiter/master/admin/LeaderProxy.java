@@ -1,0 +1,233 @@
+package org.haarbiter.master.admin;
+
+import com.google.protobuf.ByteString;
+import io.netty.handler.codec.http.HttpHeaderNames;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Semaphore;
+import javax.net.ssl.HttpsURLConnection;
+import javax.net.ssl.SSLSession;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.master.admin.AdminException.Kind;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Relays requests to the leader for callers that can't go there. A page under a strict policy may talk only to its own master. The
+ * leader trusts the relayed caller's identity only if the request comes with another master's certificate. Thread-safe.
+ */
+final class LeaderProxy {
+    /** The header that asks for relaying: the request gets the leader's answer instead of a redirect to the leader. */
+    static final String RELAY_HEADER = "X-HA-Relay";
+
+    /** The header that names the relaying master's caller, and the caller's role. */
+    private static final String CALLER_HEADER = "X-HA-For";
+
+    private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
+    private static final int TIMEOUT_MILLIS = 4_000;
+
+    /** The timeout of a relayed command, longer than the leader may take for a command. */
+    private static final int COMMAND_TIMEOUT_MILLIS = 12_000;
+
+    /** The limit of concurrent relayed requests. Requests for this master itself must still be answered while the leader is silent. */
+    private static final int MAX_CONCURRENT = 16;
+
+    private static final int MAX_BYTES = 64 << 20;
+
+    static final String LEADER_LABEL = "the leader";
+
+    /** For so long all pages of this master get the same status. They ask once a second. */
+    private static final long STATUS_TTL_NANOS = 500_000_000;
+
+    private record SharedStatus(HostPort leader, long requestedNanos, CompletableFuture<Reply> readReply) {}
+
+    /** The newest status that was asked for. Guarded by this. */
+    private @Nullable SharedStatus sharedStatus;
+
+    private final @Nullable TlsContext tls;
+    private final Semaphore slots = new Semaphore(MAX_CONCURRENT);
+
+    LeaderProxy(@Nullable TlsContext tls) {
+        this.tls = tls;
+    }
+
+    /** The caller for whom another master relays this request; null if the request isn't relayed. */
+    Authorizer.@Nullable Caller proxiedCaller(CertificateNames names, Request request) throws AdminException {
+        String header = request.headers().get(CALLER_HEADER);
+        if (header == null || tls == null) {
+            return null;
+        }
+        String rejection = tls.anyMaster().verify(names);
+        String[] tokens = header.split(" ", 2);
+        AccessRole role = Authorizer.parseRole(tokens[0]);
+        if (rejection != null || role == null) {
+            throw new AdminException(Kind.FORBIDDEN, CALLER_HEADER + ": only another master may ask for somebody");
+        }
+        return new Authorizer.Caller(tokens.length < 2 ? null : tokens[1], role);
+    }
+
+    /** The client whose rate limit this request counts against. For a relayed request that is the other master's caller, not the master. */
+    String rateLimitKey(String host, Request request) {
+        String header = request.headers().get(CALLER_HEADER);
+        SSLSession session = request.session();
+        return header != null
+                        && tls != null
+                        && session != null
+                        && tls.anyMaster().verify(CertificateNames.of(session)) == null
+                ? host + " for " + header
+                : host;
+    }
+
+    /** Asks the leader for the status, which is the same for every role: once for all pages that ask at about the same time. */
+    Reply forwardStatus(HostPort leader, Request request, Authorizer.Caller caller) throws AdminException {
+        if (!CachedResponse.acceptsGzip(request)) {
+            return forward(LEADER_LABEL, leader, request, caller);
+        }
+        SharedStatus created = new SharedStatus(leader, Ticker.SYSTEM.nanos(), new CompletableFuture<>());
+        SharedStatus current = reuseOrReplace(created);
+        if (current.equals(created)) {
+            try {
+                // Two a second at most, so they need no place among the others.
+                created.readReply().complete(send(LEADER_LABEL, leader, request, caller));
+            } catch (AdminException | RuntimeException e) {
+                created.readReply().completeExceptionally(e);
+            }
+        }
+        try {
+            return current.readReply().join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof AdminException adminException) {
+                throw adminException;
+            }
+            throw e;
+        }
+    }
+
+    private synchronized SharedStatus reuseOrReplace(SharedStatus created) {
+        SharedStatus last = sharedStatus;
+        if (last == null
+                || !last.leader().equals(created.leader())
+                || created.requestedNanos() - last.requestedNanos() >= STATUS_TTL_NANOS) {
+            sharedStatus = created;
+            return created;
+        }
+        return last;
+    }
+
+    /**
+     * Asks another master.
+     *
+     * @param targetLabel that master, for messages
+     */
+    Reply forward(String targetLabel, HostPort master, Request request, Authorizer.Caller caller)
+            throws AdminException {
+        if (!slots.tryAcquire()) {
+            throw new AdminException(
+                    Kind.OVERLOADED, "this master already asks others " + MAX_CONCURRENT + " questions; ask again");
+        }
+        try {
+            return send(targetLabel, master, request, caller);
+        } finally {
+            slots.release();
+        }
+    }
+
+    private Reply send(String targetLabel, HostPort master, Request request, Authorizer.Caller caller)
+            throws AdminException {
+        if (request.headers().contains(CALLER_HEADER)) {
+            throw AdminException.notLeader(master);
+        }
+        boolean isPost = request.method().equals("POST");
+        boolean isCommand = request.uri().getPath().equals(AdminServer.COMMANDS_PATH);
+        String query = request.uri().getRawQuery();
+        String path = request.uri().getRawPath() + (query == null ? "" : "?" + query);
+        HttpURLConnection connection = null;
+        try {
+            connection = open(tls, master, path);
+            if (tls != null) {
+                connection.setRequestProperty(
+                        CALLER_HEADER, caller.parseRole().label() + (caller.name() == null ? "" : " " + caller.name()));
+            }
+
+            connection.setReadTimeout(isCommand ? COMMAND_TIMEOUT_MILLIS : TIMEOUT_MILLIS);
+
+            if (CachedResponse.acceptsGzip(request)) {
+                connection.setRequestProperty("Accept-Encoding", "gzip");
+            }
+            if (isPost) {
+                connection.setRequestMethod("POST");
+                // Otherwise the JDK sends it again where the connection ends without an answer.
+                connection.setFixedLengthStreamingMode(request.body().size());
+                connection.setRequestProperty(AdminServer.COMMAND_HEADER, "1");
+                connection.setDoOutput(true);
+            }
+            connection.connect();
+            if (tls != null && connection instanceof HttpsURLConnection https) {
+                String rejection = tls.anyMaster()
+                        .verify(CertificateNames.of(https.getSSLSession().orElseThrow()));
+                if (rejection != null) {
+                    throw new AdminException(
+                            Kind.NO_LEADER, targetLabel + ", " + master + ", isn't asked: " + rejection);
+                }
+            }
+            if (isPost) {
+                try (OutputStream out = connection.getOutputStream()) {
+                    request.body().writeTo(out);
+                }
+            }
+            int status = connection.getResponseCode();
+            // Who looks was let in here: only a leader of a version that doesn't know these questions refuses.
+            boolean deniedByOldLeader = !isCommand && (status == 401 || status == 403);
+            return readReply(connection, status == 307 || deniedByOldLeader ? Kind.NO_LEADER.status() : status);
+        } catch (IOException e) {
+            throw new AdminException(
+                    isCommand ? Kind.TIMEOUT : Kind.NO_LEADER,
+                    targetLabel + ", " + master + ", doesn't answer this master: " + e.getMessage()
+                            + (isCommand ? "; the command may have been carried out (see hactl log)" : ""),
+                    e);
+        } finally {
+            if (connection != null) {
+                connection.disconnect();
+            }
+        }
+    }
+
+    /** A connection to a master's API that isn't made yet. It presents this master's certificate. */
+    static HttpURLConnection open(@Nullable TlsContext tls, HostPort master, String path) throws IOException {
+        HttpURLConnection connection =
+                (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + master + path)
+                        .toURL()
+                        .openConnection();
+        if (tls != null && connection instanceof HttpsURLConnection https) {
+            https.setSSLSocketFactory(tls.clientContext().getSocketFactory());
+        }
+        connection.setConnectTimeout(CONNECT_TIMEOUT_MILLIS);
+        connection.setReadTimeout(TIMEOUT_MILLIS);
+        connection.setInstanceFollowRedirects(false);
+        return connection;
+    }
+
+    /** The other master's answer as it came, to be passed on with this status. */
+    static Reply readReply(HttpURLConnection connection, int status) throws IOException {
+        InputStream body =
+                connection.getResponseCode() < 400 ? connection.getInputStream() : connection.getErrorStream();
+        // Whatever the other says: a browser must not take it for a page of this master's.
+        Reply reply = new Reply(status, "application/json; charset=utf-8", "").with(HttpHeaderNames.VIA, "ha-master");
+        String encoding = connection.getContentEncoding();
+        reply = encoding == null ? reply : reply.with(HttpHeaderNames.CONTENT_ENCODING, encoding);
+        return new Reply(
+                status,
+                reply.contentType(),
+                body == null ? ByteString.EMPTY : ByteString.copyFrom(body.readNBytes(MAX_BYTES)),
+                reply.headers());
+    }
+}

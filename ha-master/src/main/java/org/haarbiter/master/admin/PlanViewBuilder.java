@@ -1,0 +1,144 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.function.Function;
+import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.PlanView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.commands.SwitchPlan;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.jspecify.annotations.Nullable;
+
+/** Describes a plan for operators, with the DNS and the durations of the group's former switches. */
+final class PlanViewBuilder {
+    private static final int HISTORY_LIMIT = 1_000;
+
+    private PlanViewBuilder() {}
+
+    static PlanView build(
+            Arbiter arbiter,
+            MasterInfo masterInfo,
+            AdminBackend.PlanQuery query,
+            Function<Group, @Nullable DesiredRecords> desiredRecords,
+            long nowNanos,
+            long timestampMillis)
+            throws AdminException {
+        Group group = arbiter.state().group(query.group());
+        SwitchPlan plan = arbiter.plan(query.group(), query.failover(), query.target(), nowNanos, timestampMillis);
+        if (group == null || plan == null) {
+            throw new AdminException(
+                    AdminException.Kind.NOT_FOUND,
+                    "group '" + query.group() + "' isn't adopted, so nothing can be planned (hactl why " + query.group()
+                            + ")");
+        }
+        String target = query.target();
+        if (target != null && !group.members().containsKey(target)) {
+            throw new AdminException(
+                    AdminException.Kind.NOT_FOUND,
+                    "no member '" + target + "' in group '" + group.name() + "' (known: "
+                            + String.join(", ", group.members().keySet()) + ")");
+        }
+        List<PlanView.Candidate> candidates = new ArrayList<>();
+        for (SwitchPlan.Candidate candidate : plan.candidates()) {
+            candidates.add(new PlanView.Candidate(
+                    candidate.member().name(),
+                    candidate.member().site(),
+                    candidate.member().address().toString(),
+                    candidate.rejection().isEmpty(),
+                    candidate.electable(),
+                    candidate.missing(),
+                    group.positionKind().unit(),
+                    candidate.rejection()));
+        }
+        List<Long> durations = pastFailoverMillis(arbiter, masterInfo, group.name(), plan.switchover());
+        String kind = plan.switchover() ? "switchover" : "failover";
+        long median = durations.isEmpty() ? -1 : durations.get(durations.size() / 2);
+        Group after = plan.simulate();
+        return new PlanView(
+                group.name(),
+                kind,
+                group.epoch(),
+                group.primary(),
+                plan.target() == null ? "" : plan.target(),
+                plan.accepted(),
+                plan.message(),
+                candidates,
+                plan.accepted() ? describeDataLoss(group, plan) : "",
+                after == null ? List.of() : dnsChanges(desiredRecords.apply(group), desiredRecords.apply(after)),
+                new PlanView.Outage(
+                        median,
+                        durations.isEmpty()
+                                ? "not known: the log has no " + kind + " of this group that was completed"
+                                : median + " ms without writes, the median of " + durations.size() + " (the longest: "
+                                        + durations.get(durations.size() - 1) + " ms)"),
+                timestampMillis);
+    }
+
+    private static String describeDataLoss(Group group, SwitchPlan plan) {
+        String target = plan.target() == null ? "whoever takes over" : plan.target();
+        if (plan.switchover()) {
+            return "nothing: " + target + " opens once it holds everything that " + group.primary() + " has";
+        }
+        if (group.durability() == Durability.LOSSLESS) {
+            return "nothing that was acknowledged: nobody is chosen without the proof of it";
+        }
+        long missing = plan.candidates().stream()
+                .filter(candidate -> candidate.member().name().equals(plan.target()))
+                .mapToLong(SwitchPlan.Candidate::missing)
+                .findFirst()
+                .orElse(-1);
+        return "what " + target + " hasn't received when " + group.primary() + " stops: "
+                + (missing < 0
+                        ? "how much isn't known"
+                        : missing + " " + group.positionKind().unit() + " now")
+                + " (the group is " + group.policy().describe(group.positionKind()) + ")";
+    }
+
+    /** The durations for which the group took no writes in its former switches, the shortest first. */
+    private static List<Long> pastFailoverMillis(
+            Arbiter arbiter, MasterInfo masterInfo, String group, boolean switchover) throws AdminException {
+        List<Long> millis = new ArrayList<>();
+        AdminBackend.LogQuery query =
+                new AdminBackend.LogQuery(group, 0, HISTORY_LIMIT, 0, 0, Long.MAX_VALUE, null, null, null);
+        for (SwitchView switchView : SwitchHistory.query(
+                        arbiter.state().recentEvents(), arbiter.state(), masterInfo, query)
+                .switches()) {
+            boolean sameKind = switchover
+                    ? switchView.kind().equals("switchover")
+                    : switchView.kind().equals("failover") || switchView.kind().equals("manual");
+            if (!sameKind || !switchView.outcome().equals("completed")) {
+                continue;
+            }
+            // The primary serves writes until an operator's switch begins, so there is nothing to detect.
+            OutageView outage = switchView.times().outage();
+            Long failoverMillis = outage == null ? null : outage.failoverMillis();
+            if (failoverMillis != null) {
+                millis.add(failoverMillis);
+            }
+        }
+        millis.sort(null);
+        return millis;
+    }
+
+    private static List<PlanView.DnsChange> dnsChanges(
+            @Nullable DesiredRecords before, @Nullable DesiredRecords after) {
+        List<PlanView.DnsChange> changes = new ArrayList<>();
+        if (before == null || after == null) {
+            return changes;
+        }
+        TreeMap<String, List<String>> oldByName = new TreeMap<>();
+        before.names().forEach(name -> oldByName.put(name.name(), name.addresses()));
+        after.names().forEach(name -> {
+            List<String> oldAddresses = oldByName.getOrDefault(name.name(), List.of());
+            if (!oldAddresses.equals(name.addresses())) {
+                changes.add(new PlanView.DnsChange(name.name(), oldAddresses, name.addresses()));
+            }
+        });
+        return changes;
+    }
+}

@@ -1,0 +1,99 @@
+package org.haarbiter.master.admin;
+
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.master.admin.AdminException.Kind;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Fetches the status of other clusters for the console. This master asks in its own name, so the others need only let it view.
+ * Any thread.
+ */
+final class RemoteClusterClient {
+    /** All readers get the same answer for so long. */
+    private static final long CACHE_TTL_NANOS = 1_000_000_000;
+
+    private final Map<String, Cluster> clusters = new TreeMap<>();
+    private final @Nullable TlsContext tls;
+
+    /** A cluster's answer, or else why there is none. */
+    private record FetchResult(long fetchedNanos, @Nullable Reply reply, String problem) {}
+
+    private static final class Cluster {
+        final ReentrantLock fetchLock = new ReentrantLock();
+
+        /** The master that answered last comes first. Under the lock. */
+        final List<HostPort> masters;
+
+        volatile FetchResult last = new FetchResult(Ticker.SYSTEM.nanos() - CACHE_TTL_NANOS, null, "it is being asked");
+
+        Cluster(List<HostPort> masters) {
+            this.masters = new ArrayList<>(masters);
+        }
+    }
+
+    RemoteClusterClient(Map<String, List<HostPort>> masters, @Nullable TlsContext tls) {
+        masters.forEach((name, addresses) -> clusters.put(name, new Cluster(addresses)));
+        this.tls = tls;
+    }
+
+    /** The cluster's {@code /v1/status}, packed by gzip. One thread asks it at a time, and the others get the answer before. */
+    Reply status(String name) throws AdminException {
+        Cluster cluster = clusters.get(name);
+        if (cluster == null) {
+            throw AdminException.notFound("no cluster '" + name + "' (console.clusters has " + clusters.keySet() + ")");
+        }
+        if (Ticker.SYSTEM.nanos() - cluster.last.fetchedNanos() >= CACHE_TTL_NANOS && cluster.fetchLock.tryLock()) {
+            try {
+                cluster.last = fetch(cluster.masters);
+            } finally {
+                cluster.fetchLock.unlock();
+            }
+        }
+        FetchResult last = cluster.last;
+        if (last.reply() == null) {
+            throw new AdminException(Kind.TIMEOUT, last.problem());
+        }
+        return last.reply();
+    }
+
+    private FetchResult fetch(List<HostPort> masters) {
+        List<String> problems = new ArrayList<>();
+        for (HostPort master : List.copyOf(masters)) {
+            HttpURLConnection connection = null;
+            try {
+                connection = LeaderProxy.open(tls, master, AdminServer.STATUS_PATH);
+                connection.setRequestProperty(LeaderProxy.RELAY_HEADER, "1");
+                connection.setRequestProperty("Accept-Encoding", "gzip");
+                int status = connection.getResponseCode();
+                if (status == 200) {
+                    return new FetchResult(Ticker.SYSTEM.nanos(), LeaderProxy.readReply(connection, status), "");
+                }
+                problems.add(master
+                        + (status == 401 || status == 403
+                                ? " doesn't let this master view (give its certificate the role viewer there)"
+                                : status == Kind.NO_LEADER.status()
+                                        ? " knows no leader"
+                                        : " answers with status " + status));
+            } catch (IOException e) {
+                problems.add(master + " doesn't answer: " + e.getMessage());
+            } finally {
+                if (connection != null) {
+                    connection.disconnect();
+                }
+            }
+            masters.remove(master);
+            masters.add(master);
+        }
+        return new FetchResult(Ticker.SYSTEM.nanos(), null, String.join("; ", problems));
+    }
+}

@@ -1,0 +1,161 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.api.SiteSummary;
+import org.haarbiter.common.api.SiteView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.rules.EvacuationRules;
+import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Evacuation;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SiteState;
+import org.jspecify.annotations.Nullable;
+
+/** A data centre, read off once for one answer. On the arbiter's thread. */
+public final class SiteViewBuilder {
+    private SiteViewBuilder() {}
+
+    /**
+     * Checks a data centre's name. Any thread may call.
+     *
+     * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
+     */
+    public static void requireSite(ClusterState state, String name) throws AdminException {
+        TreeSet<String> known = new TreeSet<>(state.sites().keySet());
+        state.groups().values().forEach(group -> group.members().values().forEach(member -> known.add(member.site())));
+        if (!known.contains(name)) {
+            throw AdminException.notFound("no member of any group is in a site '" + name + "' (known: "
+                    + (known.isEmpty() ? "none" : String.join(", ", known)) + ")");
+        }
+    }
+
+    /** Where a group would go if it left the site or came back; null if its primary isn't there, and it hasn't left. */
+    public static SiteView.@Nullable GroupMove groupMove(
+            Arbiter arbiter, String site, String name, long nowNanos, long timestampMillis) {
+        Group group = arbiter.state().group(name);
+        Evacuation evacuation = arbiter.state().site(site).evacuation();
+        String formerPrimary =
+                evacuation == null ? null : evacuation.movedGroups().get(name);
+        boolean primaryInSite = group != null && group.primaryMember().site().equals(site);
+        return group == null || (!primaryInSite && formerPrimary == null)
+                ? null
+                : groupMove(
+                        arbiter.snapshot(name, nowNanos, timestampMillis),
+                        group,
+                        site,
+                        primaryInSite ? null : formerPrimary);
+    }
+
+    /** One data centre, with the moves of its groups. */
+    public static SiteView build(ClusterState state, String name, List<SiteView.GroupMove> moves) {
+        SiteState site = state.site(name);
+        Evacuation evacuation = site.evacuation();
+        List<SiteView.GroupMove> groups = new ArrayList<>(moves);
+        groups.sort(Comparator.comparingInt(SiteView.GroupMove::priority));
+        return new SiteView(
+                name,
+                Views.pauseView(site.pause(), "--site " + name),
+                evacuation == null
+                        ? null
+                        : new SiteView.EvacuationView(
+                                Views.label(evacuation.stage()),
+                                evacuation.parallelism(),
+                                evacuation.actor(),
+                                evacuation.reason(),
+                                evacuation.timestampMillis()),
+                groups);
+    }
+
+    private static SiteView.GroupMove groupMove(
+            GroupSnapshot snapshot, Group group, String site, @Nullable String formerPrimary) {
+        EvacuationRules.Move move = formerPrimary == null
+                ? EvacuationRules.planEvacuation(snapshot)
+                : EvacuationRules.planFailback(snapshot, site, formerPrimary);
+        String state = !(group.phase() instanceof Phase.Steady) ? "moving" : formerPrimary == null ? "here" : "left";
+        Member target = group.members().get(move.target());
+        return new SiteView.GroupMove(
+                group.name(),
+                group.policy().priority(),
+                group.primary(),
+                state,
+                move.target(),
+                target == null ? "" : target.site(),
+                move.problem());
+    }
+
+    /** The summaries of the sites that have members. */
+    public static List<SiteSummary> summaries(ClusterState state) {
+        TreeMap<String, Integer> members = new TreeMap<>();
+        TreeMap<String, Integer> primaries = new TreeMap<>();
+        for (Group group : state.groups().values()) {
+            group.members().values().forEach(member -> members.merge(member.site(), 1, Integer::sum));
+            primaries.merge(group.primaryMember().site(), 1, Integer::sum);
+        }
+        List<SiteSummary> summaries = new ArrayList<>();
+        members.forEach((name, count) -> {
+            SiteState site = state.site(name);
+            Evacuation evacuation = site.evacuation();
+            summaries.add(new SiteSummary(
+                    name,
+                    primaries.getOrDefault(name, 0),
+                    count,
+                    site.pause() != null,
+                    evacuation == null ? "" : Views.label(evacuation.stage())));
+        });
+        return summaries;
+    }
+
+    /** The operators' pauses and evacuations of data centres. */
+    static List<Problem> problems(Arbiter arbiter) {
+        List<Problem> problems = new ArrayList<>();
+        arbiter.state().sites().forEach((name, site) -> {
+            if (site.pause() != null) {
+                problems.add(Views.pauseProblem("The site", site.pause(), "--site " + name)
+                        .withSubject(name));
+            }
+            Evacuation evacuation = site.evacuation();
+            if (evacuation != null) {
+                problems.add(evacuationProblem(arbiter, name, evacuation).withSubject(name));
+            }
+        });
+        return problems;
+    }
+
+    private static Problem evacuationProblem(Arbiter arbiter, String name, Evacuation evacuation) {
+        long remaining = arbiter.state().groups().values().stream()
+                .filter(group -> group.primaryMember().site().equals(name))
+                .count();
+        String actorText = Problem.withPeriod(" by " + evacuation.actor() + ": " + evacuation.reason()) + " ";
+        boolean stopped =
+                evacuation.stage() == Evacuation.Stage.STOPPED || evacuation.stage() == Evacuation.Stage.RETURN_STOPPED;
+        String suffix = stopped ? ", and no further one is moved." : ".";
+        return switch (evacuation.stage()) {
+            case LEAVING, STOPPED ->
+                Remedy.run("To bring the groups back", "return " + name)
+                        .problem(
+                                ProblemCode.SITE_EVACUATED,
+                                Severity.WARNING,
+                                "The site is evacuated" + actorText
+                                        + evacuation.movedGroups().size() + " group(s) have left, " + remaining
+                                        + (remaining == 1 ? " is" : " are") + " still there" + suffix);
+            case RETURNING, RETURN_STOPPED ->
+                Remedy.run("To leave the groups where they are", "return " + name + " --stay")
+                        .problem(
+                                ProblemCode.SITE_EVACUATED,
+                                Severity.WARNING,
+                                "A failback to the site was started" + actorText
+                                        + evacuation.movedGroups().size() + " group(s) are not back yet" + suffix);
+        };
+    }
+}

@@ -1,0 +1,345 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchStep;
+import org.haarbiter.master.core.state.WriteOutage;
+import org.jspecify.annotations.Nullable;
+
+/** Puts the lines of the switch log together to switches: one for each epoch of a group. */
+final class SwitchHistory {
+    private static final String MICROS_SUFFIX = "_micros";
+    private static final String EVIDENCE_PREFIX = "saw_";
+
+    /** The maximum size of an answer's events, in characters. An answer is written as a whole, and a master's heap is small. */
+    private static final int MAX_RESPONSE_CHARS = 1_000_000;
+
+    /** The lines that are shown with the switch of their epoch, though they are no steps of it. */
+    private static final Set<String> ATTACHED_KINDS = Set.of("hook-ended", "note");
+
+    private static final List<String> PHASES =
+            List.of("prepared", "start_committed", "sealed", "drained", "choice_committed", "promoted", "names");
+
+    private record Key(String group, long epoch) {}
+
+    private SwitchHistory() {}
+
+    /**
+     * The part of the switch log that the query selects.
+     *
+     * @param history the known part of the log, oldest first; it may be more than the state has
+     */
+    static AuditLogView query(
+            List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, AdminBackend.LogQuery query)
+            throws AdminException {
+        String groupFilter = query.group();
+        if (groupFilter != null
+                && state.group(groupFilter) == null
+                && !state.endpoints().containsKey(groupFilter)
+                && history.stream().noneMatch(e -> e.group().equals(groupFilter))) {
+            throw Views.groupNotFound(groupFilter, state.groups().keySet());
+        }
+        Map<Key, List<AuditEvent>> steps = new LinkedHashMap<>();
+        List<AuditEvent> otherEvents = new ArrayList<>();
+        for (AuditEvent event : history) {
+            boolean otherGroup = groupFilter != null && !event.group().equals(groupFilter);
+            boolean otherEpoch = query.epoch() != 0 && event.epoch() != query.epoch();
+            if (otherGroup || otherEpoch || event.index() <= query.afterIndex()) {
+                continue;
+            }
+            if (SwitchStep.of(event) != null) {
+                steps.computeIfAbsent(new Key(event.group(), event.epoch()), k -> new ArrayList<>())
+                        .add(event);
+            } else {
+                otherEvents.add(event);
+            }
+        }
+        otherEvents.removeIf(event -> {
+            List<AuditEvent> switchEvents =
+                    ATTACHED_KINDS.contains(event.kind()) ? steps.get(new Key(event.group(), event.epoch())) : null;
+            return switchEvents != null && switchEvents.add(event);
+        });
+        steps.values().removeIf(events -> events.get(0).wallMillis() < query.sinceMillis());
+        boolean truncated = groupFilter == null
+                && query.sinceMillis() == 0
+                && query.afterIndex() == 0
+                && history.size() >= ClusterState.MAX_RECENT_EVENTS;
+        if (truncated) {
+            steps.entrySet().removeIf(view -> isMissingStart(state, view.getKey(), view.getValue()));
+        }
+        otherEvents.removeIf(event -> event.wallMillis() < query.sinceMillis() || !matches(event, query));
+        List<SwitchView> switches = new ArrayList<>();
+        steps.forEach((key, events) -> {
+            SwitchView view = switchView(state, masterInfo, key, events);
+            if (matches(view, query)) {
+                switches.add(view);
+            }
+        });
+        // By their first entries, so that two groups' switches of one storm stand in the order in which they began.
+        Collections.reverse(switches);
+        Collections.reverse(otherEvents);
+        int remainingChars = MAX_RESPONSE_CHARS;
+        List<SwitchView> selected = new ArrayList<>();
+        for (SwitchView view : switches) {
+            if (selected.size() == query.limit() || remainingChars <= 0) {
+                break;
+            }
+            selected.add(view);
+            remainingChars -=
+                    view.events().stream().mapToInt(SwitchHistory::length).sum();
+        }
+        boolean hasMore = switches.size() > selected.size();
+        long oldestIndex =
+                hasMore ? selected.get(selected.size() - 1).events().get(0).index() : 0;
+        List<EventView> events = new ArrayList<>();
+        for (AuditEvent other : otherEvents) {
+            if (events.size() == query.limit() || remainingChars <= 0 || other.index() < oldestIndex) {
+                break;
+            }
+            EventView event = eventView(other);
+            events.add(event);
+            remainingChars -= length(event);
+        }
+        return new AuditLogView(
+                groupFilter == null ? "" : groupFilter,
+                selected,
+                events,
+                hasMore,
+                truncated ? history.get(0).wallMillis() : 0);
+    }
+
+    /** True if the switch is over, and began before the entries that were read. Its last steps don't say what it was. */
+    private static boolean isMissingStart(ClusterState state, Key key, List<AuditEvent> events) {
+        Group group = state.group(key.group());
+        return find(events, SwitchStep.SWITCH_STARTED) == null
+                && find(events, SwitchStep.GROUP_ADOPTED) == null
+                && (group == null || group.epoch() != key.epoch() || group.phase() instanceof Phase.Steady);
+    }
+
+    private static int length(EventView event) {
+        return event.text().length()
+                + event.details().values().stream().mapToInt(String::length).sum();
+    }
+
+    /** The switches of one group, oldest first. */
+    static List<SwitchView> switches(
+            List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, String group) {
+        Map<Key, List<AuditEvent>> steps = new LinkedHashMap<>();
+        for (AuditEvent event : history) {
+            if (event.group().equals(group) && SwitchStep.of(event) != null) {
+                steps.computeIfAbsent(new Key(group, event.epoch()), k -> new ArrayList<>())
+                        .add(event);
+            }
+        }
+        List<SwitchView> switches = new ArrayList<>();
+        steps.forEach((key, events) -> switches.add(switchView(state, masterInfo, key, events)));
+        return switches;
+    }
+
+    private static boolean matches(SwitchView view, AdminBackend.LogQuery query) {
+        String member = query.member();
+        return view.times().startedWallMillis() <= query.untilMillis()
+                && (query.kind() == null || view.kind().equals(query.kind()))
+                && matchesActor(view.origin().by(), query.actor())
+                && (member == null || member.equals(view.from()) || member.equals(view.to()));
+    }
+
+    private static boolean matches(AuditEvent event, AdminBackend.LogQuery query) {
+        String member = query.member();
+        return event.wallMillis() <= query.untilMillis()
+                && (query.kind() == null || event.kind().equals(query.kind()))
+                && matchesActor(event.by(), query.actor())
+                && (member == null
+                        || member.equals(event.details().get("member"))
+                        || event.details().containsKey("address_" + member));
+    }
+
+    private static boolean matchesActor(String actor, @Nullable String part) {
+        return part == null || actor.toLowerCase(Locale.ROOT).contains(part.toLowerCase(Locale.ROOT));
+    }
+
+    private static SwitchView switchView(ClusterState state, MasterInfo masterInfo, Key key, List<AuditEvent> events) {
+        AuditEvent first = events.get(0);
+        AuditEvent started = find(events, SwitchStep.SWITCH_STARTED);
+        AuditEvent adopted = find(events, SwitchStep.GROUP_ADOPTED);
+        AuditEvent chosen = find(events, SwitchStep.CANDIDATE_CHOSEN);
+        AuditEvent completed = find(events, SwitchStep.SWITCH_COMPLETED);
+        boolean aborted = find(events, SwitchStep.SWITCH_ABANDONED) != null;
+        Group group = state.group(key.group());
+        boolean isCurrentEpoch = group != null && group.epoch() == key.epoch();
+        String from = detail(started, "from");
+        String to = detail(chosen, "candidate");
+        if (aborted) {
+            to = from;
+        } else if (to.isEmpty()) {
+            to = detail(adopted, "primary");
+        }
+        TreeMap<String, Double> phases = new TreeMap<>();
+        TreeMap<String, String> evidence = new TreeMap<>();
+        for (AuditEvent event : events) {
+            event.details().forEach((name, value) -> {
+                if (name.endsWith(MICROS_SUFFIX)) {
+                    phases.put(
+                            name.substring(0, name.length() - MICROS_SUFFIX.length()), Long.parseLong(value) / 1_000.0);
+                }
+            });
+        }
+        if (started != null) {
+            started.details().forEach((name, value) -> {
+                if (name.startsWith(EVIDENCE_PREFIX)) {
+                    evidence.put(name.substring(EVIDENCE_PREFIX.length()), value);
+                }
+            });
+        }
+        Member oldPrimary = group == null ? null : group.members().get(from);
+        WriteOutage outage = started == null ? null : WriteOutage.of(started);
+        if (completed != null) {
+            outage = WriteOutage.of(completed);
+        }
+        AuditEvent firstStep = started != null ? started : adopted;
+        return new SwitchView(
+                key.group(),
+                key.epoch(),
+                kind(started, adopted, aborted),
+                outcome(aborted, completed, isCurrentEpoch),
+                new SwitchView.Origin(
+                        detail(started, "trigger"),
+                        firstStep == null ? "" : firstStep.by(),
+                        started != null ? started.text() : detail(adopted, "evidence"),
+                        oldPrimary == null ? "" : oldPrimary.site(),
+                        outage != null && outage.drill()),
+                from,
+                to,
+                new SwitchView.Safety(
+                        detail(started, "accept_data_loss").equals("true"),
+                        detail(chosen, "proof"),
+                        detail(chosen, "up_to")),
+                new SwitchView.Times(
+                        outage == null
+                                ? null
+                                : outageView(
+                                        outage,
+                                        completed == null ? null : completed.wallMillis(),
+                                        dnsDelayMillis(phases)),
+                        first.wallMillis(),
+                        completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
+                        phases,
+                        timeline(phases)),
+                dnsState(masterInfo, group, isCurrentEpoch, find(events, SwitchStep.NAMES_PUBLISHED) != null),
+                evidence,
+                // A hook before the switch ended before its first step.
+                events.stream()
+                        .sorted(Comparator.comparingLong(AuditEvent::index))
+                        .map(SwitchHistory::eventView)
+                        .toList());
+    }
+
+    /**
+     * An outage for the API.
+     *
+     * @param endedAtMillis when a primary was writable again, by the wall clock; null if that is not known
+     */
+    static OutageView outageView(WriteOutage outage, @Nullable Long endedAtMillis, @Nullable Long dnsDelayMillis) {
+        return new OutageView(
+                outage.startedAtMillis(),
+                endedAtMillis == null ? null : outage.totalMillis(endedAtMillis),
+                outage.switchover() ? null : outage.detection().millis(),
+                endedAtMillis == null ? null : outage.failoverMillis(endedAtMillis),
+                endedAtMillis == null ? outage.detection().lowerBound() : outage.isLowerBound(endedAtMillis),
+                dnsDelayMillis);
+    }
+
+    /** Both phases count from the choice of the candidate. A leader that did not see the choice logs 0 for DNS. */
+    private static @Nullable Long dnsDelayMillis(Map<String, Double> phases) {
+        Double dnsMillis = phases.get("names");
+        Double promotedMillis = phases.get("promoted");
+        return dnsMillis == null || dnsMillis == 0 || promotedMillis == null
+                ? null
+                : Math.max(0, Math.round(dnsMillis - promotedMillis));
+    }
+
+    /** The phases follow each other. Only DNS is written beside the promotion, from the choice on. */
+    private static List<SwitchView.Span> timeline(Map<String, Double> phases) {
+        List<SwitchView.Span> spans = new ArrayList<>();
+        double offsetMillis = 0;
+        for (String name : PHASES) {
+            Double millis = phases.get(name);
+            if (millis != null) {
+                spans.add(new SwitchView.Span(name, offsetMillis, offsetMillis + millis));
+                offsetMillis += name.equals("promoted") ? 0 : millis;
+            }
+        }
+        return spans;
+    }
+
+    private static String kind(@Nullable AuditEvent started, @Nullable AuditEvent adopted, boolean aborted) {
+        if (adopted != null) {
+            return "adoption";
+        }
+        if (started == null) {
+            return "unknown";
+        }
+        // Only a planned switch is ever abandoned.
+        if (aborted || detail(started, "planned").equals("true")) {
+            return "switchover";
+        }
+        return detail(started, "trigger").equals("MANUAL") ? "manual" : "failover";
+    }
+
+    private static String outcome(boolean aborted, @Nullable AuditEvent completed, boolean isCurrentEpoch) {
+        if (aborted) {
+            return "abandoned";
+        }
+        if (completed != null) {
+            return "completed";
+        }
+        return isCurrentEpoch ? "under-way" : "superseded";
+    }
+
+    private static String dnsState(
+            MasterInfo masterInfo, @Nullable Group group, boolean isCurrentEpoch, boolean published) {
+        if (published) {
+            return "served";
+        }
+        boolean managed = group != null
+                && (group.dns().publishedEpoch() > 0
+                        || masterInfo.zone().dnsStatus().apply(group.name()) != null);
+        return managed && isCurrentEpoch ? "pending" : "none";
+    }
+
+    private static @Nullable AuditEvent find(List<AuditEvent> events, SwitchStep step) {
+        return events.stream().filter(e -> SwitchStep.of(e) == step).findFirst().orElse(null);
+    }
+
+    private static String detail(@Nullable AuditEvent event, String name) {
+        return event == null ? "" : event.details().getOrDefault(name, "");
+    }
+
+    private static EventView eventView(AuditEvent event) {
+        return new EventView(
+                event.index(),
+                event.wallMillis(),
+                event.group(),
+                event.epoch(),
+                event.kind(),
+                event.by(),
+                event.text(),
+                event.details());
+    }
+}

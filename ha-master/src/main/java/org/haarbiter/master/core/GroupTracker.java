@@ -1,0 +1,568 @@
+package org.haarbiter.master.core;
+
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.WindowedMax;
+import org.haarbiter.master.core.observed.AgentReports;
+import org.haarbiter.master.core.observed.EpochReports;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.GroupTimestamps;
+import org.haarbiter.master.core.observed.HeartbeatFilter;
+import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.NodeReportAggregator;
+import org.haarbiter.master.core.observed.PositionHistory;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.observed.UnattachedAgents;
+import org.haarbiter.master.core.rules.GoalPlanner;
+import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.ServingSelector;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One master's knowledge of one group besides the log: its agents' reports, and the times of events. Confined to the arbiter's
+ * thread.
+ */
+final class GroupTracker {
+    private final String name;
+    private final Timeouts timeouts;
+    private final long heartbeatTimeoutNanos;
+
+    /** A commit that has waited this long is news: a rule acts on it at twice this time. */
+    private final long longCommitWaitMillis;
+
+    private final EvaluationBackoff backoff;
+    private final WriteAvailabilityTracker writeAvailability;
+    private HeartbeatFilter heartbeatFilter = new HeartbeatFilter();
+    private EpochReports epochs = new EpochReports();
+    private final UnattachedAgents unattached = new UnattachedAgents();
+    private final TreeMap<String, ReceivedReport> reports = new TreeMap<>();
+
+    /** The sightings of the members that are clusters of several servers. */
+    private final TreeMap<String, NodeReportAggregator> clusterAggregators = new TreeMap<>();
+
+    /** The lengths of each member's gaps between heartbeats, in ns. */
+    private final LinkedHashMap<String, WindowedMax> heartbeatGaps = new LinkedHashMap<>();
+
+    private final TreeMap<String, Long> leaseGrantedNanos = new TreeMap<>();
+    private final PositionHistory history = new PositionHistory();
+    private final HighWaterMarks highWaterMarks;
+    private final SwitchTimes switchTimes = new SwitchTimes();
+    private final RejoinBackoff rejoinBackoff = new RejoinBackoff();
+
+    /** The group as the log has it; null while it isn't adopted. */
+    private @Nullable Group adopted;
+
+    /** The entry that was decided on and is being committed. */
+    private @Nullable LogEntry pending;
+
+    private long nextEvaluationNanos = Long.MAX_VALUE;
+    private long epoch = -1;
+    private @Nullable Phase phase;
+    private long phaseSinceNanos;
+
+    /** When a planned switch was last given up. */
+    private long abortedNanos = Long.MIN_VALUE;
+
+    /**
+     * The arrival time of the newest heartbeat whose answer let the primary's commits wait for fewer acknowledgements than wanted. Or
+     * else the time at which the log began to say so.
+     */
+    private long acksLoweredNanos = Long.MIN_VALUE;
+
+    /** Until when the log may have said that commits wait for acknowledgements. */
+    private long semiSyncUntilNanos = Long.MIN_VALUE;
+
+    private long overridesSinceNanos;
+    private long dnsEpoch;
+    private long dnsMicros;
+    private SortedSet<String> removedNames = Collections.emptySortedSet();
+
+    /** See {@link GroupTimestamps#hookVeto}. */
+    private @Nullable String hookVeto;
+
+    private long servingRejoinNanos = Long.MIN_VALUE / 2;
+
+    GroupTracker(String name, Timeouts timeouts) {
+        this.name = name;
+        this.timeouts = timeouts;
+        this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+        this.longCommitWaitMillis = timeouts.waits().syncReplicaTimeoutMillis() / 2;
+        this.backoff = new EvaluationBackoff(name, heartbeatTimeoutNanos);
+        this.highWaterMarks = new HighWaterMarks(heartbeatTimeoutNanos);
+        this.writeAvailability = new WriteAvailabilityTracker(heartbeatTimeoutNanos);
+    }
+
+    String name() {
+        return name;
+    }
+
+    /** The group as the log has it; null while it isn't adopted. */
+    @Nullable
+    Group group() {
+        return adopted;
+    }
+
+    EvaluationBackoff backoff() {
+        return backoff;
+    }
+
+    // What agents say.
+
+    /**
+     * Records a heartbeat.
+     *
+     * @return the reason why the heartbeat is rejected; null if it is accepted or deferred
+     */
+    @Nullable
+    Problem recordHeartbeat(Heartbeat heartbeat, long arrivedNanos, long listeningSinceNanos) {
+        MemberReport report = heartbeat.report();
+        if (adopted != null
+                && adopted.isForeign(
+                        report.member(),
+                        report.address(),
+                        report.peerLeaseStatus().stamp())) {
+            return Problem.warning(
+                            ProblemCode.GROUP_ID_MISMATCH,
+                            "The agent of the server at " + report.address() + " belongs to another group named " + name
+                                    + ", probably of another arbiter cluster, and is ignored.",
+                            "Correct 'masters' or 'group' in its settings. To add that server to this group instead, stop its agent and delete the file 'epoch' in its state directory.")
+                    .withSubject(report.member());
+        }
+        if (heartbeatFilter.isStale(heartbeat)) {
+            return null;
+        }
+        if (!report.serverReached()) {
+            unattached.recordHeartbeat(heartbeat, arrivedNanos);
+            epochs.record(heartbeat, arrivedNanos, heartbeatTimeoutNanos);
+            backoff.reset();
+            return null;
+        }
+        unattached.onAttached(heartbeat);
+        HeartbeatFilter.Admission admission =
+                heartbeatFilter.admit(heartbeat, adopted, arrivedNanos, listeningSinceNanos, heartbeatTimeoutNanos);
+        if (admission == HeartbeatFilter.Admission.DEFER) {
+            return null;
+        }
+        if (admission == HeartbeatFilter.Admission.REJECT) {
+            return Problem.warning(
+                            ProblemCode.DUPLICATE_AGENT,
+                            "Two agents report for " + report.agentName() + " of group " + report.group()
+                                    + ". The agent of the server at " + report.address() + " is ignored.",
+                            "Stop it, or give it its own member name. If it is meant to replace the other agent, stop that one and restart this one.")
+                    .withSubject(report.member());
+        }
+        if (epochs.record(heartbeat, arrivedNanos, heartbeatTimeoutNanos)) {
+            backoff.reset();
+        }
+        boolean sameSession = heartbeatFilter.isCurrentSession(heartbeat);
+        long probedNanos = heartbeatFilter.recordHeartbeat(heartbeat, arrivedNanos);
+        Group group = adopted;
+        if (group != null) {
+            writeAvailability.onAgentReport(group, report, arrivedNanos);
+        }
+        try {
+            MemberReport memberReport = aggregate(report, arrivedNanos);
+            if (memberReport != null) {
+                ReceivedReport previous = reports.get(memberReport.member());
+                if (previous != null && sameSession && previous.arrivedNanos() - listeningSinceNanos >= 0) {
+                    heartbeatGaps
+                            .computeIfAbsent(memberReport.member(), m -> new WindowedMax())
+                            .add(arrivedNanos - previous.arrivedNanos(), arrivedNanos);
+                }
+                ReceivedReport next = ReceivedReport.next(previous, memberReport, arrivedNanos, probedNanos);
+                next = highWaterMarks.check(group, next, group == null ? null : reports.get(group.primary()));
+                storeReport(next);
+                if (previous == null
+                        || !sameSession
+                        || next.lostAppliedTransactions() != previous.lostAppliedTransactions()
+                        || (next.lostAppliedTransactions() && memberReport.writableEpoch() > 0)
+                        || isSignificantChange(previous, next.report(), arrivedNanos)) {
+                    backoff.reset();
+                }
+            }
+        } catch (IllegalArgumentException e) {
+            return Problem.warning(
+                            ProblemCode.INVALID_POSITION,
+                            Problem.withPeriod("The agent reports a position that cannot be parsed: " + e.getMessage()),
+                            "Check the agent's log.")
+                    .withSubject(report.member());
+        }
+        return null;
+    }
+
+    /** True if the heartbeat comes from the agent process whose reports count. */
+    boolean accepts(Heartbeat heartbeat) {
+        return heartbeatFilter.isCurrentSession(heartbeat);
+    }
+
+    /** The sighting of the whole member that follows from one agent's sighting; null if that tells nothing about the member. */
+    private @Nullable MemberReport aggregate(MemberReport report, long arrivedNanos) {
+        return report.node() == null
+                ? report
+                : clusterAggregators
+                        .computeIfAbsent(report.member(), m -> new NodeReportAggregator())
+                        .aggregate(report, arrivedNanos, heartbeatTimeoutNanos);
+    }
+
+    private boolean isSignificantChange(ReceivedReport previous, MemberReport report, long arrivedNanos) {
+        return arrivedNanos - previous.arrivedNanos() >= heartbeatTimeoutNanos
+                || report.waitingMillis() > longCommitWaitMillis
+                // A rule may wait for the position of a member that is cut off.
+                || (!report.receiving()
+                        && !report.writable()
+                        && !report.received().equals(previous.report().received()))
+                || !report.equalsIgnoringProgress(previous.report());
+    }
+
+    private void storeReport(ReceivedReport latest) {
+        Group group = adopted;
+        String member = latest.report().member();
+        reports.put(member, latest);
+        if (group != null && member.equals(group.primary())) {
+            writeAvailability.onPrimaryReport(latest);
+            confirmLogByPrimary(group);
+        }
+        if (group != null
+                && member.equals(group.primary())
+                && latest.report().writableEpoch() == group.epoch()
+                && !latest.lostAppliedTransactions()) {
+            history.add(
+                    latest.probedNanos(),
+                    latest.received(),
+                    latest.report().received().length());
+        }
+    }
+
+    /** A primary that had been replaced would have lost its lease, so a writable one shows that the log is current. */
+    private void confirmLogByPrimary(Group group) {
+        ReceivedReport primary = reports.get(group.primary());
+        if (primary != null
+                && primary.report().writable()
+                && primary.report().instance().equals(group.primaryInstance())) {
+            epochs.confirm();
+        }
+    }
+
+    /** See {@link EpochReports#blocksDecisions}. */
+    boolean isLogUnconfirmed() {
+        return epochs.blocksDecisions(adopted);
+    }
+
+    /** True if an agent has reported a decision that the log lacks. */
+    boolean isLogOutdated() {
+        return adopted != null && !epochs.unknownTo(adopted).isEmpty();
+    }
+
+    /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
+    void clearReports() {
+        backoff.reset();
+        reports.keySet().forEach(highWaterMarks::forget);
+        reports.clear();
+        clusterAggregators.clear();
+        history.clear();
+    }
+
+    void expireUnattached(long beforeNanos) {
+        unattached.expireBefore(beforeNanos);
+    }
+
+    /** True if an agent has reported, whether or not it reached its server. */
+    boolean hasReports() {
+        return !reports.isEmpty() || !unattached.isEmpty();
+    }
+
+    /** True if nothing was heard since the given time, and nothing is being committed. */
+    boolean isIdleSince(long nanos) {
+        return pending == null && reports.values().stream().allMatch(lastReport -> lastReport.arrivedNanos() <= nanos);
+    }
+
+    /** The latest report of each member. */
+    SortedMap<String, ReceivedReport> reports() {
+        return Collections.unmodifiableSortedMap(reports);
+    }
+
+    @Nullable
+    ReceivedReport reportOf(String member) {
+        return reports.get(member);
+    }
+
+    PositionHistory history() {
+        return history;
+    }
+
+    /** The agents' other statements, besides each member's latest report. */
+    AgentReports agentReports(long nowNanos) {
+        return new AgentReports(
+                unattached.reportsSince(nowNanos - heartbeatTimeoutNanos),
+                activeClusters(nowNanos),
+                history,
+                maxGapNanos(nowNanos),
+                epochs);
+    }
+
+    /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
+    List<String> describeNodes(String member, long nowNanos) {
+        NodeReportAggregator aggregator = clusterAggregators.get(member);
+        return aggregator == null ? List.of() : aggregator.describeNodes(nowNanos - heartbeatTimeoutNanos);
+    }
+
+    private SortedSet<String> activeClusters(long nowNanos) {
+        TreeSet<String> members = new TreeSet<>();
+        clusterAggregators.forEach((member, aggregator) -> {
+            if (aggregator.isActive(nowNanos - heartbeatTimeoutNanos)) {
+                members.add(member);
+            }
+        });
+        return members;
+    }
+
+    private SortedMap<String, Long> maxGapNanos(long nowNanos) {
+        TreeMap<String, Long> maxGaps = new TreeMap<>();
+        heartbeatGaps.forEach((member, gap) -> {
+            long maxGap = gap.max(nowNanos);
+            if (2 * maxGap > heartbeatTimeoutNanos) {
+                maxGaps.put(member, maxGap);
+            }
+        });
+        return maxGaps;
+    }
+
+    // What the log says.
+
+    /**
+     * Takes the group's new state after the log has advanced.
+     *
+     * @return whether the group is in another phase, or under another epoch
+     */
+    boolean onApplied(Group group, long nowNanos) {
+        Group previous = adopted;
+        adopted = group;
+        if (previous == null && epochs.hasForeignAgent(group)) {
+            // A restarted master hears agents before it has applied its log. The group's own agents will report again.
+            heartbeatFilter = new HeartbeatFilter();
+            epochs = new EpochReports();
+            clearReports();
+        }
+        confirmLogByPrimary(group);
+        backoff.reset();
+        if (previous == null || !previous.primary().equals(group.primary())) {
+            writeAvailability.onPrimaryChanged(nowNanos);
+        }
+        if (previous != null) {
+            trackChanges(previous, group, nowNanos);
+        }
+        if (group.commitsWait() || (previous == null ? !group.isJustAdopted() : previous.commitsWait())) {
+            semiSyncUntilNanos = nowNanos;
+        }
+        if (epoch == group.epoch() && group.phase().equals(phase)) {
+            return false;
+        }
+        boolean wasSwitchover = phase instanceof Phase.Preparing || phase instanceof Phase.Draining;
+        if (wasSwitchover
+                && previous != null
+                && group.primary().equals(previous.primary())
+                && (group.phase() instanceof Phase.Steady || group.phase() instanceof Phase.Promoting)) {
+            abortedNanos = nowNanos;
+        }
+        epoch = group.epoch();
+        phase = group.phase();
+        phaseSinceNanos = nowNanos;
+        if (phase instanceof Phase.Preparing || phase instanceof Phase.Sealing) {
+            hookVeto = null;
+        }
+        switchTimes.onPhaseEntered(phase, nowNanos);
+        return true;
+    }
+
+    private void trackChanges(Group previous, Group group, long nowNanos) {
+        rejoinBackoff.trackChanges(previous, group, nowNanos);
+        for (String member : previous.members().keySet()) {
+            if (!group.members().containsKey(member)) {
+                // What lease it may still have stays known.
+                reports.remove(member);
+                highWaterMarks.forget(member);
+                clusterAggregators.remove(member);
+            }
+        }
+        if (group.requiredAcks() < previous.requiredAcks()) {
+            acksLoweredNanos = Math.max(acksLoweredNanos, nowNanos);
+        }
+        if (group.dns().serving().hasRejoinedSince(previous.dns().serving())) {
+            servingRejoinNanos = nowNanos;
+        }
+        if (!previous.dns().classes().equals(group.dns().classes())) {
+            // What was read back before tells nothing of what is wanted now.
+            removedNames = Collections.emptySortedSet();
+        }
+        boolean rebuildOrdered = !group.members().equals(previous.members())
+                && group.members().values().stream().anyMatch(member -> member.donor() != null);
+        if (rebuildOrdered
+                || !previous.maintenance()
+                        .overrides()
+                        .equals(group.maintenance().overrides())) {
+            overridesSinceNanos = nowNanos;
+        }
+    }
+
+    // What this master does.
+
+    /** This master leads from here on, and doesn't know what an earlier leader did meanwhile. */
+    void onLeaderStarted() {
+        backoff.reset();
+        leaseGrantedNanos.clear();
+        acksLoweredNanos = Long.MIN_VALUE;
+        switchTimes.clear();
+        hookVeto = null;
+    }
+
+    /** An answer with a lease went out to a heartbeat that had arrived at this time. */
+    void recordLeaseGrant(String member, Goal goal, long arrivedNanos) {
+        Group group = adopted;
+        leaseGrantedNanos.merge(member, arrivedNanos, Math::max);
+        writeAvailability.onLeaseGranted(arrivedNanos);
+        if (group != null && goal.requiredAcks() < group.desiredAcks()) {
+            acksLoweredNanos = Math.max(acksLoweredNanos, arrivedNanos);
+        }
+    }
+
+    @Nullable
+    LogEntry pending() {
+        return pending;
+    }
+
+    /** True if the entry that is being committed removes the member from the group, or leaves it behind. */
+    private boolean isBeingRemoved(String member) {
+        return (pending instanceof MemberEntries.MemberOutOfSync outOfSync
+                        && outOfSync.member().equals(member))
+                || (pending instanceof MemberEntries.MemberRemoved removed
+                        && removed.member().equals(member));
+    }
+
+    void onProposed(LogEntry entry, long nowNanos) {
+        pending = entry;
+        if (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted) {
+            epochs.confirm();
+        }
+        backoff.reset();
+        switchTimes.onProposed(nowNanos);
+    }
+
+    void onProposalEnded() {
+        pending = null;
+    }
+
+    /** When the group is to be looked at again, though nothing may be heard until then; {@link Long#MAX_VALUE} for no such time. */
+    long nextEvaluationNanos() {
+        return nextEvaluationNanos;
+    }
+
+    void scheduleEvaluation(long nanos) {
+        nextEvaluationNanos = nanos;
+    }
+
+    /** Records that every DNS server was read back with the names of this epoch, and without the removed names. */
+    void onDnsVerified(long verifiedEpoch, SortedSet<String> absentNames, long nowNanos) {
+        if (dnsEpoch < verifiedEpoch || !removedNames.equals(absentNames)) {
+            backoff.reset();
+        }
+        removedNames = Collections.unmodifiableSortedSet(new TreeSet<>(absentNames));
+        if (dnsEpoch < verifiedEpoch) {
+            dnsEpoch = verifiedEpoch;
+            dnsMicros = switchTimes.microsSinceSelection(nowNanos);
+        }
+    }
+
+    void onHookFinished(String veto) {
+        hookVeto = veto;
+    }
+
+    /** The members that clients may be sent to, and their addresses. Anything that has changed too often lately stays as it is. */
+    ServingMembers selectServing(GroupSnapshot snapshot) {
+        long now = snapshot.nowNanos();
+        boolean mayRejoin = now - servingRejoinNanos >= ServingSelector.REJOIN_DELAY_TIMEOUTS * heartbeatTimeoutNanos;
+        return ServingSelector.select(snapshot, mayRejoin, member -> rejoinBackoff.mayMove(member, now));
+    }
+
+    long abortedNanos() {
+        return abortedNanos;
+    }
+
+    /** The part of this memory that rules may look at. */
+    GroupTimestamps timestamps(long nowNanos) {
+        Group group = adopted;
+        ReceivedReport candidate =
+                group != null && phase instanceof Phase.Promoting ? reports.get(group.primary()) : null;
+        long writableNanos = group == null || candidate == null
+                ? nowNanos
+                : Math.min(nowNanos, candidate.writableSinceNanos(group.epoch()));
+        return new GroupTimestamps(
+                Collections.unmodifiableSortedMap(leaseGrantedNanos),
+                acksLoweredNanos,
+                group != null && group.commitsWait() ? nowNanos : semiSyncUntilNanos,
+                overridesSinceNanos,
+                phaseSinceNanos,
+                dnsEpoch,
+                dnsMicros,
+                removedNames,
+                hookVeto,
+                rejoinBackoff.nextRejoinNanos(),
+                group != null && phase instanceof Phase.Promoting
+                        ? switchTimes.durationsUntil(writableNanos)
+                        : switchTimes.durations(),
+                writeAvailability.detection(nowNanos));
+    }
+
+    /** See {@link Arbiter#goal}. */
+    @Nullable
+    Goal goal(String member, long term) {
+        ReceivedReport lastReport = reportOf(member);
+        // One that is being taken off may have come back meanwhile: it must not follow, and acknowledge.
+        if (lastReport == null || isBeingRemoved(member) || waitsForPrimary(member)) {
+            return null;
+        }
+        Group group = adopted;
+        Goal goal = GoalPlanner.goalFor(group, lastReport, reports(), history(), term, timeouts);
+        return group != null && isLogUnconfirmed() ? LogRecovery.restrict(goal, group, lastReport, epochs) : goal;
+    }
+
+    /** See {@link GoalPlanner#refresh}. */
+    @Nullable
+    Goal refreshGoal(Goal lastGoal) {
+        Group adopted = group();
+        ReceivedReport primary = adopted == null ? null : reportOf(adopted.primary());
+        return adopted == null || primary == null ? null : GoalPlanner.refresh(lastGoal, adopted, primary);
+    }
+
+    /**
+     * True if the primary of a group that has just moved here still has the other cluster's goal. It may be asking its peers for a lease.
+     * One that knew the new epoch first would refuse, and the primary would be fenced for nothing.
+     */
+    private boolean waitsForPrimary(String member) {
+        Group group = adopted;
+        ReceivedReport primary =
+                group == null || !group.isJustAdopted() || group.primary().equals(member)
+                        ? null
+                        : reportOf(group.primary());
+        return group != null
+                && primary != null
+                && primary.report().writableEpoch() > 0
+                && Math.max(primary.report().writableEpoch(), primary.report().acceptedEpoch()) < group.epoch();
+    }
+}

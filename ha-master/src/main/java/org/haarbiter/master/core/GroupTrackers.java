@@ -1,0 +1,121 @@
+package org.haarbiter.master.core;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Policy;
+import org.jspecify.annotations.Nullable;
+
+/** The memories of all groups, in the order in which this master learnt of them. Confined to the arbiter's thread. */
+final class GroupTrackers {
+    /** Reports about members that the log doesn't name are forgotten once their agents have been silent for this long. */
+    private static final long EXPIRY_NANOS = Timeouts.nanos(600_000);
+
+    private static final Comparator<GroupTracker> BY_PRIORITY =
+            Comparator.comparingInt(GroupTrackers::priority).thenComparing(GroupTracker::name);
+
+    private final Timeouts timeouts;
+    private final LinkedHashMap<String, GroupTracker> trackers = new LinkedHashMap<>();
+
+    GroupTrackers(Timeouts timeouts) {
+        this.timeouts = timeouts;
+    }
+
+    private static int priority(GroupTracker tracker) {
+        Group group = tracker.group();
+        return group == null ? Policy.DEFAULT_PRIORITY : group.policy().priority();
+    }
+
+    @Nullable
+    GroupTracker get(String group) {
+        return trackers.get(group);
+    }
+
+    /** The group's memory; a new one if there is none yet. */
+    GroupTracker getOrCreate(String group) {
+        GroupTracker tracker = trackers.get(group);
+        if (tracker == null) {
+            tracker = new GroupTracker(group, timeouts);
+            trackers.put(group, tracker);
+        }
+        return tracker;
+    }
+
+    Collection<GroupTracker> all() {
+        return trackers.values();
+    }
+
+    void remove(String group) {
+        trackers.remove(group);
+    }
+
+    /**
+     * Forgets agents that never reached their servers, and groups that were never adopted, once they are silent. They would otherwise be
+     * listed until this master ends, though nobody runs them any more.
+     */
+    void expireIdle(ClusterState state, long listeningSinceNanos, long nowNanos) {
+        long heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+        boolean listenedLongEnough = nowNanos - listeningSinceNanos >= EXPIRY_NANOS;
+        trackers.values().removeIf(tracker -> {
+            tracker.expireUnattached(nowNanos - 2 * heartbeatTimeoutNanos);
+            if (tracker.group() != null) {
+                return false;
+            }
+            // The agents of a group that has moved are meant to fall silent here.
+            return state.isOwnedElsewhere(tracker.name())
+                    ? tracker.isIdleSince(nowNanos - heartbeatTimeoutNanos)
+                    : listenedLongEnough && tracker.isIdleSince(nowNanos - EXPIRY_NANOS);
+        });
+    }
+
+    /** The groups that don't rest, the most important first. */
+    List<GroupTracker> dueForEvaluation(ClusterState state, long nowNanos) {
+        state.registered().keySet().forEach(this::getOrCreate);
+        List<GroupTracker> due = new ArrayList<>();
+        for (GroupTracker tracker : trackers.values()) {
+            if (!tracker.backoff().isActive(nowNanos) && isKnown(state, tracker.name())) {
+                due.add(tracker);
+            }
+        }
+        due.sort(BY_PRIORITY);
+        return due;
+    }
+
+    /** The groups that may have changed since this time: they don't rest, or were judged since. */
+    List<GroupTracker> activeSince(long nanos) {
+        List<GroupTracker> active = new ArrayList<>();
+        for (GroupTracker tracker : trackers.values()) {
+            if (tracker.backoff().wasEvaluatedSince(nanos)) {
+                active.add(tracker);
+            }
+        }
+        return active;
+    }
+
+    /** Every group that the log names or an agent has reported. */
+    SortedSet<String> groupNames(ClusterState state) {
+        TreeSet<String> names = new TreeSet<>(state.groups().keySet());
+        names.addAll(state.registered().keySet());
+        for (GroupTracker tracker : trackers.values()) {
+            if (tracker.group() == null && tracker.hasReports()) {
+                names.add(tracker.name());
+            }
+        }
+        return Collections.unmodifiableSortedSet(names);
+    }
+
+    /** True if the group is among the {@link #groupNames}. */
+    boolean isKnown(ClusterState state, String group) {
+        GroupTracker tracker = trackers.get(group);
+        return (tracker != null && (tracker.group() != null || tracker.hasReports()))
+                || state.registeredGroup(group) != null;
+    }
+}

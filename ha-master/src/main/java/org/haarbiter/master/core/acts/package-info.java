@@ -1,5 +1,0 @@
-/** The commands that operators may give, and the checks whether a command can be carried out now. */
-@NullMarked
-package org.haarbiter.master.core.acts;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,326 @@
+package org.haarbiter.master.core.commands;
+
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.GoalPlanner;
+import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.TrafficClass;
+import org.jspecify.annotations.Nullable;
+
+/** Judges operators' commands about members: out of service and back, rebuild, and removal. */
+final class MemberCommands {
+    private MemberCommands() {}
+
+    /**
+     * Judges the removal of a member. A follower may have acknowledged writes that no other replica has yet, but the primary has them.
+     * So once only the other replicas are attached, a member that holds the primary's position of that moment lacks nothing.
+     */
+    static CommandOutcome removeMember(GroupSnapshot snapshot, Group group, Command.RemoveMember command) {
+        String name = command.member();
+        Member member = group.members().get(name);
+        if (member == null) {
+            return SwitchoverInitiator.rejectUnknownMember(group, name);
+        }
+        if (name.equals(group.primary())) {
+            return CommandOutcome.rejected(name + " is the primary of group '" + group.name()
+                    + "' (first: hactl switchover " + group.name() + " --reason ...)");
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        String stillActive = CommandValidator.whyStillActive(snapshot, new TreeSet<>(List.of(name)));
+        if (stillActive != null) {
+            return CommandOutcome.rejected(name + " can't be removed: " + stillActive);
+        }
+        for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
+            if (entry.getValue().pinnedMembers().contains(name)) {
+                return CommandOutcome.rejected(name + " can't be removed: traffic class '" + entry.getKey()
+                        + "' is pinned to it (first: hactl class remove " + group.name() + " " + entry.getKey()
+                        + " --reason ...)");
+            }
+        }
+        String floor = group.floor();
+        int otherReplicas = group.replicas().size() - (member.status() == MembershipStatus.FOLLOWING ? 1 : 0);
+        if (member.status() == MembershipStatus.FOLLOWING && group.isLosslessByAcks()) {
+            ReceivedReport primary = snapshot.reportOf(group.primary());
+            if (primary == null
+                    || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
+                    || !snapshot.reportedInCurrentTerm(primary)) {
+                return CommandOutcome.rejected(name + " can't be removed while " + group.primary()
+                        + " isn't well: it may have acknowledged what no other replica has (hactl why " + group.name()
+                        + ")");
+            }
+            if (primary.report().syncReplicas() > otherReplicas) {
+                return CommandOutcome.rejected(name + " can't be removed: "
+                        + primary.report().syncReplicas()
+                        + " servers acknowledge writes of " + group.primary() + ", and without " + name
+                        + " the group has " + otherReplicas + " replica(s) (stop the server of " + name + " first)");
+            }
+            floor = primary.report().received();
+        }
+        return CommandOutcome.accepted(
+                new MemberEntries.MemberRemoved(
+                        group.name(),
+                        group.epoch(),
+                        name,
+                        floor,
+                        command.actor(),
+                        command.reason(),
+                        snapshot.timestampMillis()),
+                name + " is no member of group '" + group.name() + "' any more"
+                        + (otherReplicas > 0 ? "" : "; nobody follows " + group.primary() + " now"));
+    }
+
+    static CommandOutcome fence(GroupSnapshot snapshot, Group group, Command.Fence command) {
+        String name = command.member();
+        Member member = group.members().get(name);
+        if (member == null) {
+            return SwitchoverInitiator.rejectUnknownMember(group, name);
+        }
+        OperatorOverrides.Fenced existing =
+                group.maintenance().overrides().fenced().get(name);
+        if (existing != null) {
+            return CommandOutcome.rejected(name + " is out of service already, " + existing.describe());
+        }
+        if (name.equals(group.primary())) {
+            return CommandOutcome.rejected(name + " is the primary of group '" + group.name()
+                    + "', which would be left without one (first: hactl switchover " + group.name()
+                    + " --reason ...)");
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        if (member.donor() != null) {
+            return CommandOutcome.rejected(name + " is being rebuilt (hactl why " + group.name() + ")");
+        }
+        ReceivedReport lastReport = snapshot.reportOf(name);
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (member.status() == MembershipStatus.FOLLOWING
+                && lastReport != null
+                && lastReport.report().receiving()
+                && primary != null
+                && primary.report().syncReplicas() - 1 < group.requiredAcks()) {
+            return CommandOutcome.rejected("without " + name + " writes of " + group.primary() + " would wait: "
+                    + group.requiredAcks() + " replica(s) must acknowledge each, and "
+                    + (primary.report().syncReplicas() - 1)
+                    + " would be left (first bring another one up"
+                    + (group.policy().onNoSyncReplica() == NoSyncReplicaPolicy.BLOCK
+                            ? ", or let writes go on without: hactl group set " + group.name()
+                                    + " --on-no-acknowledger degrade --reason ...)"
+                            : ")"));
+        }
+        if (member.status() == MembershipStatus.FOLLOWING
+                && lastReport != null
+                && lastReport.report().receiving()
+                && group.isLosslessByAcks()
+                && GoalPlanner.caughtUpReplicasWithout(snapshot, name)
+                        < Math.min(group.requiredAcks(), group.replicas().size() - 1)) {
+            return CommandOutcome.rejected("without " + name + " writes of " + group.primary()
+                    + " would wait until another replica has caught up (ask again then)");
+        }
+        boolean hasOtherCandidate = snapshot.reachableReplicas().stream()
+                .anyMatch(replica -> !replica.name().equals(name) && EligibilityCheck.isElectable(snapshot, replica));
+        return CommandOutcome.accepted(
+                new MemberEntries.MemberFenced(
+                        group.name(),
+                        group.epoch(),
+                        name,
+                        command.actor(),
+                        command.reason(),
+                        snapshot.timestampMillis()),
+                name + " is taken out of service"
+                        + (hasOtherCandidate
+                                ? ""
+                                : "; nobody else could take over now if " + group.primary() + " failed"));
+    }
+
+    static CommandOutcome unfence(GroupSnapshot snapshot, Group group, Command.Unfence command) {
+        if (!group.members().containsKey(command.member())) {
+            return SwitchoverInitiator.rejectUnknownMember(group, command.member());
+        }
+        return group.isOutOfService(command.member())
+                ? CommandOutcome.accepted(
+                        new MemberEntries.MemberUnfenced(
+                                group.name(),
+                                command.member(),
+                                command.actor(),
+                                command.reason(),
+                                snapshot.timestampMillis()),
+                        command.member() + " may serve again, once its history is known to be part of the primary's")
+                : CommandOutcome.rejected(command.member() + " of group '" + group.name()
+                        + "' isn't out of service by anybody's order (hactl why " + group.name()
+                        + " says what keeps it away)");
+    }
+
+    static CommandOutcome startDowntime(GroupSnapshot snapshot, Group group, Command.StartDowntime command) {
+        String member = command.member();
+        if (!group.members().containsKey(member)) {
+            return SwitchoverInitiator.rejectUnknownMember(group, member);
+        }
+        if (member.equals(group.primary())) {
+            return CommandOutcome.rejected(member + " is the primary of group '" + group.name()
+                    + "' (first: hactl switchover " + group.name() + " --reason ...)");
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        if (command.durationMillis() < 1 || command.durationMillis() > Pause.MAX_MILLIS) {
+            return CommandOutcome.rejected(
+                    "for: " + command.durationMillis() + " ms (must be 1 to " + Pause.MAX_MILLIS + ")");
+        }
+        boolean hasOtherCandidate = snapshot.reachableReplicas().stream()
+                .anyMatch(replica -> !replica.name().equals(member) && EligibilityCheck.isElectable(snapshot, replica));
+        return CommandOutcome.accepted(
+                new FleetEntries.DowntimeStarted(
+                        group.name(),
+                        member,
+                        command.actor(),
+                        command.reason(),
+                        snapshot.timestampMillis(),
+                        command.durationMillis()),
+                member + " is under maintenance for " + command.durationMillis() / 1_000 + " s"
+                        + (hasOtherCandidate ? "" : "; meanwhile nobody could take over from " + group.primary()));
+    }
+
+    static CommandOutcome endDowntime(GroupSnapshot snapshot, Group group, Command.EndDowntime command) {
+        return group.maintenance().downtimes().containsKey(command.member())
+                ? CommandOutcome.accepted(
+                        new FleetEntries.DowntimeEnded(
+                                group.name(),
+                                command.member(),
+                                command.actor(),
+                                command.reason(),
+                                snapshot.timestampMillis()),
+                        command.member() + " is under maintenance no more")
+                : CommandOutcome.rejected(command.member() + " of group '" + group.name() + "' isn't under maintenance"
+                        + (group.maintenance().downtimes().isEmpty()
+                                ? ""
+                                : " ("
+                                        + String.join(
+                                                ", ",
+                                                group.maintenance().downtimes().keySet()) + " is)"));
+    }
+
+    static CommandOutcome rebuild(GroupSnapshot snapshot, Group group, Command.Rebuild command) {
+        ReceivedReport lastReport = snapshot.reportOf(command.member());
+        Member newMember = group.members().containsKey(command.member()) ? null : newMember(snapshot, lastReport);
+        Member member = group.members().getOrDefault(command.member(), newMember);
+        if (member == null) {
+            return SwitchoverInitiator.rejectUnknownMember(group, command.member());
+        }
+        Problem unsupported =
+                lastReport == null ? null : lastReport.report().eligibility().unsupportedMode();
+        if (unsupported != null) {
+            return CommandOutcome.rejected(command.member() + " cannot be managed: " + unsupported.text());
+        }
+        if (newMember != null && lastReport != null && lastReport.report().writable()) {
+            return CommandOutcome.rejected(command.member() + " isn't a member of group '" + group.name()
+                    + "', and takes writes: make it read-only first, if its data may be replaced");
+        }
+        if (command.member().equals(group.primary())) {
+            return CommandOutcome.rejected(command.member() + " is the primary of group '" + group.name()
+                    + "' (first: hactl switchover " + group.name() + " --reason ...)");
+        }
+        if (member.status() == MembershipStatus.FOLLOWING) {
+            return CommandOutcome.rejected(command.member()
+                    + (group.isOutOfService(command.member())
+                            ? " still counts as one that acknowledges: ask again once the others are known to hold what it has"
+                                    + " (hactl why " + group.name() + ", rule MEMBER_AWAY)"
+                            : " counts as one that acknowledges, and its copy is lost while it is rebuilt: hactl fence "
+                                    + group.name() + " " + command.member()
+                                    + " first, then rebuild it with --no-wait, and unfence it"));
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, command.member())) {
+            return CommandOutcome.rejected(command.member() + " can't be rebuilt: "
+                    + (lastReport == null
+                            ? "nothing is heard of it"
+                            : "it is " + snapshot.describe(command.member(), lastReport))
+                    + " (its agent and its server must run)");
+        }
+        List<String> donors = GoalPlanner.donors(group, snapshot.reports()).stream()
+                .map(Member::name)
+                .toList();
+        String donor = command.donor() != null ? command.donor() : donors.isEmpty() ? null : donors.get(0);
+        if (donor == null || !donors.contains(donor)) {
+            return CommandOutcome.rejected((donor == null ? "nobody" : donor) + " can't hand out a copy (who can now: "
+                    + (donors.isEmpty() ? "nobody" : String.join(", ", donors)) + ")");
+        }
+        ReceivedReport donorReport = snapshot.reportOf(donor);
+        String myisamTables = donorReport == null
+                ? null
+                : donorReport.report().eligibility().config().settings().get(ConfigSnapshot.UNCLONED_TABLES);
+        if (myisamTables != null) {
+            return CommandOutcome.rejected("a copy of " + donor + " would lack the rows of tables of MyISAM: "
+                    + myisamTables + " (first, on " + group.primary() + ": ALTER TABLE ... ENGINE=InnoDB)");
+        }
+        return CommandOutcome.accepted(
+                new MemberEntries.RebuildStarted(
+                        group.name(),
+                        group.epoch(),
+                        command.member(),
+                        newMember,
+                        donor,
+                        command.actor(),
+                        command.reason(),
+                        errantTransactions(snapshot, group, lastReport),
+                        snapshot.timestampMillis()),
+                command.member() + " is rebuilt from " + donor);
+    }
+
+    /**
+     * The member for a server of this engine that is heard but isn't in the group. The server was away when the group was adopted, or
+     * was removed, and has other data.
+     */
+    private static @Nullable Member newMember(GroupSnapshot snapshot, @Nullable ReceivedReport lastReport) {
+        Group group = snapshot.adopted();
+        return lastReport == null || lastReport.report().positionKind() != group.positionKind()
+                ? null
+                : Member.of(lastReport.report(), MembershipStatus.AWAY);
+    }
+
+    /** Describes the transactions that only this member holds, and whether a client may have seen them acknowledged. */
+    private static SortedMap<String, String> errantTransactions(
+            GroupSnapshot snapshot, Group group, ReceivedReport lastReport) {
+        TreeMap<String, String> evidence = new TreeMap<>();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        var errant =
+                primary == null ? lastReport.received() : lastReport.received().minus(primary.received());
+        if (lastReport.report().rebuilding()) {
+            evidence.put(
+                    "surplus_acknowledged",
+                    "unknown: its position does not identify its data after a log reset or an interrupted rebuild");
+        } else if (!errant.isEmpty()) {
+            evidence.put("surplus", errant.abbreviated());
+            evidence.put("surplus_transactions", Long.toString(errant.transactions()));
+            evidence.put(
+                    "surplus_acknowledged",
+                    group.durability() == Durability.LOSSLESS
+                            ? "no, unless a person accepted a loss: every switch of a lossless group keeps what was acknowledged"
+                            : "some may have been: the group isn't lossless");
+        }
+        return evidence;
+    }
+}

@@ -1,0 +1,129 @@
+package org.haarbiter.master.core.commands;
+
+import java.util.TreeSet;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.rules.Verdict;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Judges the steps by which a group moves between two clusters. The new cluster reserves it, the old one releases it, and the new one
+ * takes it over. At most one of them answers the agents at any time. In between the primary goes on as it does without masters.
+ */
+final class MoveCommands {
+    private MoveCommands() {}
+
+    static CommandOutcome reserve(GroupSnapshot snapshot, Command.ReserveGroup command) {
+        if (snapshot.group() != null) {
+            return CommandOutcome.rejected("group '" + snapshot.name() + "' is adopted here, with primary "
+                    + snapshot.adopted().primary());
+        }
+        return ownerChanged(
+                snapshot,
+                command.fromCluster(),
+                command.epoch(),
+                command,
+                "is left to cluster " + command.fromCluster() + " until it is taken over");
+    }
+
+    static CommandOutcome release(GroupSnapshot snapshot, Group group, Command.ReleaseGroup command) {
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
+            return CommandOutcome.rejected(
+                    "the primary of group '" + group.name() + "' isn't well (hactl why " + group.name() + ")");
+        }
+        String override = activeOverride(snapshot, group.maintenance());
+        if (override != null) {
+            return CommandOutcome.rejected("group '" + group.name() + "' has " + override
+                    + ", which wouldn't move with it (end that first: hactl group show " + group.name() + ")");
+        }
+        return ownerChanged(
+                snapshot, command.toCluster(), group.epoch(), command, "is released to cluster " + command.toCluster());
+    }
+
+    /** An operator's order that the other cluster wouldn't know of; null if there is none. */
+    private static @Nullable String activeOverride(GroupSnapshot snapshot, Group.Maintenance maintenance) {
+        if (snapshot.pause() != null) {
+            return "a pause";
+        }
+        if (!maintenance.downtimes().isEmpty()) {
+            return "a downtime";
+        }
+        if (!maintenance.overrides().fenced().isEmpty()) {
+            return "a fenced member";
+        }
+        return maintenance.overrides().switchover() != null ? "a scheduled switch" : null;
+    }
+
+    static CommandOutcome takeOver(GroupSnapshot snapshot, Command.TakeOverGroup command) {
+        if (snapshot.fleet().ownerCluster().isEmpty() || snapshot.fleet().registered() == null) {
+            return CommandOutcome.rejected(
+                    "group '" + snapshot.name() + "' isn't reserved for a move to these masters");
+        }
+        if (!command.force() && AdoptionRule.checkUnowned(snapshot) instanceof Verdict.Block block) {
+            return CommandOutcome.rejected(block.message());
+        }
+        return ownerChanged(
+                snapshot,
+                "",
+                newestEpoch(snapshot),
+                command,
+                "is taken over from cluster " + snapshot.fleet().ownerCluster());
+    }
+
+    /** Calls a move to these masters off. Without one, ends the other cluster's claim, once the agents report here no more. */
+    static CommandOutcome delete(GroupSnapshot snapshot, Command command) {
+        if (snapshot.fleet().registered() != null) {
+            return CommandOutcome.accepted(
+                    new MemberEntries.GroupDeleted(
+                            snapshot.name(), 0, command.actor(), command.reason(), snapshot.timestampMillis()),
+                    "the move of group '" + snapshot.name() + "' is called off: it is left to cluster "
+                            + snapshot.fleet().ownerCluster());
+        }
+        String stillActive = CommandValidator.whyStillActive(
+                snapshot, new TreeSet<>(snapshot.reports().keySet()));
+        return stillActive != null
+                ? CommandOutcome.rejected("group '" + snapshot.name() + "' is another cluster's, and " + stillActive)
+                : ownerChanged(
+                        snapshot,
+                        "",
+                        newestEpoch(snapshot),
+                        command,
+                        "is left to no other cluster: it is adopted if its agents report here");
+    }
+
+    /** The newest epoch that an agent of the group knows. */
+    private static long newestEpoch(GroupSnapshot snapshot) {
+        long epoch = 0;
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            epoch = Math.max(
+                    epoch,
+                    Math.max(
+                            lastReport.report().acceptedEpoch(),
+                            lastReport.report().peerLeaseStatus().persistedEpoch()));
+        }
+        return epoch;
+    }
+
+    private static CommandOutcome ownerChanged(
+            GroupSnapshot snapshot, String cluster, long epoch, Command command, String description) {
+        return CommandOutcome.accepted(
+                new MemberEntries.OwnerChanged(
+                        snapshot.name(),
+                        cluster,
+                        epoch,
+                        snapshot.group() != null,
+                        command.actor(),
+                        command.reason(),
+                        snapshot.timestampMillis()),
+                "group '" + snapshot.name() + "' " + description);
+    }
+}

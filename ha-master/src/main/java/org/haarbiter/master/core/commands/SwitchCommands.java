@@ -1,0 +1,407 @@
+package org.haarbiter.master.core.commands;
+
+import java.time.Instant;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.EpochReports;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.AdoptionRule;
+import org.haarbiter.master.core.rules.CandidateSelector;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.GoalPlanner;
+import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.rules.Verdict;
+import org.haarbiter.master.core.state.DrillPolicy;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/** Judges operators' commands that let another member take over from the primary, now or later. */
+final class SwitchCommands {
+    private SwitchCommands() {}
+
+    static CommandOutcome schedule(GroupSnapshot snapshot, Group group, Command.Schedule command) {
+        long aheadMillis = command.atMillis() - snapshot.timestampMillis();
+        if (aheadMillis <= 0 || aheadMillis > OperatorOverrides.Scheduled.MAX_AHEAD_MILLIS) {
+            return CommandOutcome.rejected("at: " + Instant.ofEpochMilli(command.atMillis())
+                    + " (must be to come, and within a year; the leader's clock says "
+                    + Instant.ofEpochMilli(snapshot.timestampMillis()) + ")");
+        }
+        String target = command.target();
+        if (target != null && !group.members().containsKey(target)) {
+            return SwitchoverInitiator.rejectUnknownMember(group, target);
+        }
+        if (target != null && target.equals(group.primary())) {
+            return CommandOutcome.rejected(target + " is the primary of group '" + group.name() + "' already");
+        }
+        OperatorOverrides.Scheduled before = group.maintenance().overrides().switchover();
+        OperatorOverrides.Scheduled scheduled =
+                new OperatorOverrides.Scheduled(target, command.atMillis(), command.actor(), command.reason());
+        return CommandOutcome.accepted(
+                new SwitchEntries.SwitchoverScheduled(group.name(), scheduled, snapshot.timestampMillis()),
+                "group '" + group.name() + "': " + scheduled.describe() + " is scheduled"
+                        + (before == null ? "" : " (before: " + before.describe() + ")"));
+    }
+
+    static CommandOutcome unschedule(GroupSnapshot snapshot, Group group, Command command) {
+        OperatorOverrides.Scheduled scheduled = group.maintenance().overrides().switchover();
+        return scheduled == null
+                ? CommandOutcome.rejected("no switch of group '" + group.name() + "' is scheduled")
+                : CommandOutcome.accepted(
+                        new SwitchEntries.SwitchoverUnscheduled(
+                                group.name(),
+                                scheduled.atMillis(),
+                                command.actor(),
+                                command.reason(),
+                                snapshot.timestampMillis()),
+                        "group '" + group.name() + "': the " + scheduled.describe() + " is cancelled");
+    }
+
+    /** Why this server can't take writes now, whatever it holds; null where it can. */
+    private static @Nullable String promotionBlocker(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        if (lastReport == null) {
+            return "nothing is heard of a member '" + member + "' of group '" + snapshot.name() + "' (members heard: "
+                    + String.join(", ", snapshot.reports().keySet()) + ")";
+        }
+        if (!snapshot.isInState(ServerState.RUNNING, member)) {
+            return member + " can't be promoted: it is " + snapshot.describe(member, lastReport);
+        }
+        Group group = snapshot.group();
+        if (group != null && group.isOutOfService(member)) {
+            return SwitchoverInitiator.outOfServiceMessage(group, member);
+        }
+        String addressProblem = group == null ? null : EligibilityCheck.unconfirmedAddress(snapshot, member);
+        if (addressProblem != null) {
+            return member + " cannot be promoted: " + addressProblem;
+        }
+        Member loggedMember = group == null ? null : group.members().get(member);
+        Member donor = group == null || loggedMember == null
+                ? null
+                : GoalPlanner.activeDonor(group, loggedMember, snapshot.reports());
+        if (donor != null) {
+            return member + " can't be promoted: its data is being replaced by a copy of " + donor.name()
+                    + "'s (wait until it follows)";
+        }
+        return lastReport.report().rebuilding()
+                ? member + " can't be promoted: its data isn't whole: "
+                        + lastReport.report().problems().stream()
+                                .map(Problem::text)
+                                .collect(Collectors.joining(" "))
+                : null;
+    }
+
+    /** True if a switch is under way, and is still too young to be superseded without a target or an accepted loss. */
+    private static boolean switchJustStarted(GroupSnapshot snapshot, Group group) {
+        return !(group.phase() instanceof Phase.Steady)
+                && snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+    }
+
+    static CommandOutcome failover(GroupSnapshot snapshot, Group group, Command.Failover command) {
+        if (switchJustStarted(snapshot, group) && command.target() == null && !command.acceptDataLoss()) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        String target = command.target();
+        if (target != null) {
+            Member member = group.members().get(target);
+            if (member == null) {
+                return SwitchoverInitiator.rejectUnknownMember(group, target);
+            }
+            if (target.equals(group.primary())) {
+                return CommandOutcome.rejected(target + " is the primary of group '" + group.name()
+                        + "', and somebody else is to take over (hactl promote " + group.name() + " " + target
+                        + " --reason ... lets it go on where a switch is stuck)");
+            }
+            String blocker = promotionBlocker(snapshot, target);
+            if (blocker != null) {
+                return CommandOutcome.rejected(blocker);
+            }
+            if (member.status() == MembershipStatus.AWAY && !command.acceptDataLoss()) {
+                return rejectOutOfSync(target);
+            }
+        }
+        if (!command.acceptDataLoss()) {
+            // Fenced for nothing the primary would be an outage that nobody had before.
+            String failoverBlocker =
+                    target == null ? Readiness.of(snapshot).firstBlocker() : Readiness.blockerFor(snapshot, target);
+            if (failoverBlocker != null) {
+                return CommandOutcome.rejected(
+                        "a failover of group '" + group.name() + "' wouldn't end well: " + failoverBlocker);
+            }
+        } else if (snapshot.reports().keySet().stream()
+                .noneMatch(member -> !member.equals(group.primary()) && promotionBlocker(snapshot, member) == null)) {
+            return CommandOutcome.rejected(
+                    "nobody can take over from " + group.primary() + ": no other member of group '" + group.name()
+                            + "' answers" + SwitchoverInitiator.describeIneligible(snapshot));
+        }
+        return startFailover(snapshot, group, target, command.acceptDataLoss(), command);
+    }
+
+    private static CommandOutcome rejectOutOfSync(String member) {
+        return CommandOutcome.rejected(member + " is away: its history may lack acknowledged writes, or hold others "
+                + "(--accept-data-loss overrides)");
+    }
+
+    static CommandOutcome promote(GroupSnapshot snapshot, Command.Promote command) {
+        String blocker = promotionBlocker(snapshot, command.member());
+        ReceivedReport target = snapshot.reportOf(command.member());
+        if (blocker != null || target == null) {
+            return CommandOutcome.rejected(String.valueOf(blocker));
+        }
+        Group group = snapshot.group();
+        if (group == null || LogRecovery.isOutdated(snapshot)) {
+            return adopt(snapshot, command, target);
+        }
+        Member member = group.members().get(command.member());
+        if (member == null) {
+            return CommandOutcome.rejected(command.member() + " isn't part of group '" + group.name() + "' yet");
+        }
+        // A person supersedes every phase: a switch that gets nowhere must not keep its own way out shut.
+        boolean switching = !(group.phase() instanceof Phase.Steady);
+        if (command.member().equals(group.primary())
+                && !switching
+                && snapshot.agents().epochs().isConfirmed(group)) {
+            return CommandOutcome.rejected(
+                    command.member() + " is the primary of group '" + group.name() + "' already");
+        }
+        // Whether the one that wrote last holds everything is proved once it is cut off.
+        boolean lastWriter = switching
+                && command.member().equals(group.history().writerHistory().lastWritable());
+        if (member.status() == MembershipStatus.AWAY && !command.acceptDataLoss() && !lastWriter) {
+            return rejectOutOfSync(command.member());
+        }
+        String ineligibleReason =
+                member.status() == MembershipStatus.AWAY ? null : EligibilityCheck.promotionBlocker(snapshot, member);
+        if (ineligibleReason != null && !command.acceptDataLoss()) {
+            return CommandOutcome.rejected(command.member() + " would do no good as the primary: " + ineligibleReason
+                    + " (--accept-data-loss overrides)");
+        }
+        boolean switchover =
+                !switching && SwitchoverInitiator.isPrimaryHealthy(snapshot, group) && !command.acceptDataLoss();
+        if (switchover && member.status() == MembershipStatus.AWAY) {
+            return CommandOutcome.rejected(command.member() + " doesn't follow the primary");
+        }
+        return switchover
+                ? SwitchoverInitiator.prepare(snapshot, target, command.actor(), command.reason())
+                : startFailover(snapshot, group, command.member(), command.acceptDataLoss(), command);
+    }
+
+    private static CommandOutcome adopt(GroupSnapshot snapshot, Command.Promote command, ReceivedReport target) {
+        String ownerProblem = AdoptionRule.foreignOwnerReason(snapshot);
+        if (ownerProblem != null) {
+            return CommandOutcome.rejected(ownerProblem);
+        }
+        Verdict.Block unsupported = AdoptionRule.unsupportedMember(snapshot);
+        if (unsupported != null) {
+            return CommandOutcome.rejected(unsupported.message());
+        }
+        String staleReason = AdoptionRule.staleReason(snapshot, target);
+        boolean hasStamps =
+                EpochReports.newest(snapshot.agents().epochs().stamps()).epoch() > 0;
+        String otherWriter = hasStamps ? LogRecovery.otherWriter(snapshot, target) : null;
+        if (otherWriter != null) {
+            return CommandOutcome.rejected(
+                    command.member() + " cannot be promoted now: " + otherWriter + " (retry in a few seconds)");
+        }
+        if (staleReason != null && !command.acceptDataLoss()) {
+            return CommandOutcome.rejected(staleReason + " (--accept-data-loss overrides)");
+        }
+        for (String member : snapshot.group() == null
+                ? Set.<String>of()
+                : snapshot.adopted().members().keySet()) {
+            if (snapshot.reportOf(member) == null && !target.report().writable() && !command.acceptDataLoss()) {
+                return CommandOutcome.rejected(
+                        member + " has not reported, and may have newer data (--accept-data-loss overrides)");
+            }
+        }
+        HostPort source = target.report().source();
+        boolean sourceReported = source == null
+                || snapshot.reports().values().stream()
+                        .anyMatch(
+                                lastReport -> source.equals(lastReport.report().address()));
+        if (!sourceReported && !command.acceptDataLoss()) {
+            // A master that was started just now may not have heard of it yet.
+            return CommandOutcome.rejected(
+                    command.member() + " follows " + source
+                            + ", of which nothing is heard, so it isn't known what that one holds (--accept-data-loss overrides)");
+        }
+        if (!target.report().historyComplete() && !command.acceptDataLoss()) {
+            return CommandOutcome.rejected(command.member()
+                    + " was restarted and may have dropped acknowledged writes, which others may hold"
+                    + " (--accept-data-loss overrides)");
+        }
+        // It is opened as it is: nobody waits for its applier here.
+        Position unapplied = target.received().minus(target.applied());
+        if (!target.report().writable() && !unapplied.isEmpty() && !command.acceptDataLoss()) {
+            return CommandOutcome.rejected(
+                    command.member() + " hasn't applied " + unapplied.abbreviated()
+                            + ", which it has received: ask again once it has, or mend its applier (--accept-data-loss overrides)");
+        }
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            String member = lastReport.report().member();
+            // Whoever follows an open primary has nothing that it lacks.
+            boolean replicatesFromTarget = target.report().writable()
+                    && target.report().address().equals(lastReport.report().source());
+            if (!replicatesFromTarget
+                    && !snapshot.isInState(ServerState.RUNNING, member)
+                    && !command.acceptDataLoss()) {
+                return CommandOutcome.rejected("it isn't known what " + member + " holds now: it is "
+                        + snapshot.describe(member, lastReport) + " (--accept-data-loss overrides)");
+            }
+            if (!replicatesFromTarget
+                    && !target.received().covers(lastReport.received())
+                    && !command.acceptDataLoss()) {
+                return CommandOutcome.rejected(lastReport.report().member() + " holds "
+                        + lastReport.received().minus(target.received()).abbreviated() + ", which " + command.member()
+                        + " lacks (--accept-data-loss overrides)");
+            }
+            if (!lastReport.report().member().equals(command.member())
+                    && lastReport.report().writable()
+                    // A member that an outdated log has lost sight of was fenced when its lease expired.
+                    && (snapshot.group() == null || snapshot.isFresh(member))) {
+                return CommandOutcome.rejected(lastReport.report().member() + " takes writes; make it read-only first");
+            }
+        }
+        Verdict.Fire fire =
+                AdoptionRule.adopt(snapshot, target, command.acceptDataLoss(), command.actor(), command.reason());
+        String mismatch = AdoptionRule.registrationMismatch(snapshot);
+        return CommandOutcome.accepted(
+                fire.entry(), fire.message() + (mismatch == null ? "" : ", although not as expected: " + mismatch));
+    }
+
+    static CommandOutcome demote(GroupSnapshot snapshot, Group group, Command.Demote command) {
+        if (!command.member().equals(group.primary())) {
+            return CommandOutcome.rejected(command.member() + " isn't the primary of group '" + group.name() + "'; "
+                    + group.primary() + " is");
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        boolean primaryHealthy = SwitchoverInitiator.isPrimaryHealthy(snapshot, group);
+        boolean hasCandidate = snapshot.reachableReplicas().stream()
+                .anyMatch(replica -> EligibilityCheck.isElectable(snapshot, replica)
+                        && !(primaryHealthy && EligibilityCheck.promotionBlocker(snapshot, replica) != null));
+        if (!hasCandidate) {
+            return CommandOutcome.rejected("no other member of group '" + group.name() + "' can be promoted"
+                    + SwitchoverInitiator.describeIneligible(snapshot));
+        }
+        ReceivedReport best = primaryHealthy ? CandidateSelector.bestReplica(snapshot) : null;
+        return best == null
+                ? startFailover(snapshot, group, null, false, command)
+                : SwitchoverInitiator.prepare(snapshot, best, command.actor(), command.reason());
+    }
+
+    /** Judges a drill, which is allowed only if nothing else is wrong. A drill must not turn a weakness into an outage. */
+    static CommandOutcome drill(GroupSnapshot snapshot, Group group, Command.Drill command) {
+        DrillPolicy allowed = group.policy().drills();
+        if (allowed == DrillPolicy.NONE || (command.kill() && allowed != DrillPolicy.KILL)) {
+            return CommandOutcome.rejected("group '" + group.name() + "' allows "
+                    + (allowed == DrillPolicy.NONE ? "no drills" : "drills by planned switches only")
+                    + " (hactl group set "
+                    + group.name() + " --drills " + (command.kill() ? "kill" : "switchover")
+                    + " --reason ... allows this one)");
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return SwitchoverInitiator.rejectInProgress(group);
+        }
+        Pause pause = snapshot.pause();
+        if (pause != null) {
+            return CommandOutcome.rejected(
+                    "group '" + group.name() + "' is paused by " + pause.actor() + ": " + pause.reason());
+        }
+        String healthProblem = healthProblem(snapshot, group);
+        if (healthProblem != null) {
+            return CommandOutcome.rejected("no drill while group '" + group.name() + "' isn't whole: " + healthProblem);
+        }
+        String reason = "drill: " + command.reason();
+        if (!command.kill()) {
+            CommandOutcome switchover = SwitchoverInitiator.validate(snapshot, null, command.actor(), reason);
+            return switchover.entry() instanceof SwitchEntries.PreparationStarted preparation
+                    ? CommandOutcome.accepted(preparation.asDrill(), switchover.message())
+                    : switchover;
+        }
+        String queuedReason = snapshot.switches().queuedReason();
+        String blocker = queuedReason != null
+                ? "it would have to wait: " + queuedReason
+                : Readiness.of(snapshot).firstBlocker();
+        if (blocker == null && snapshot.cooldownRemainingMillis() > 0) {
+            blocker = "it has failed over by itself lately (hactl ack " + group.name() + " --reason ... ends the wait)";
+        }
+        return blocker != null
+                ? CommandOutcome.rejected("group '" + group.name() + "' wouldn't fail over now: " + blocker)
+                : CommandOutcome.accepted(
+                        new SwitchEntries.DrillStarted(
+                                group.name(),
+                                group.epoch(),
+                                command.actor(),
+                                command.reason(),
+                                snapshot.timestampMillis()),
+                        "drill: the server of " + group.primary() + " is killed");
+    }
+
+    /** The first thing that a group lacks to bear a fault; null for nothing. */
+    private static @Nullable String healthProblem(GroupSnapshot snapshot, Group group) {
+        if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
+            return group.primary() + " isn't well";
+        }
+        for (Member member : group.members().values()) {
+            String name = member.name();
+            ReceivedReport lastReport = snapshot.reportOf(name);
+            if (name.equals(group.primary())) {
+                continue;
+            }
+            if (member.status() == MembershipStatus.AWAY
+                    || group.maintenance().downtimes().containsKey(name)) {
+                return name + (member.status() == MembershipStatus.AWAY ? " is away" : " is under maintenance");
+            }
+            if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, name) || !lastReport.isReplicating()) {
+                return name + " isn't known to replicate";
+            }
+            if (lastReport.hasMovedFrom(member)) {
+                return "the new address of " + name + " is not confirmed";
+            }
+        }
+        return null;
+    }
+
+    private static CommandOutcome startFailover(
+            GroupSnapshot snapshot, Group group, @Nullable String target, boolean acceptDataLoss, Command command) {
+        String unleasedWriter = snapshot.unleasedWriter();
+        if (unleasedWriter != null) {
+            return CommandOutcome.rejected(unleasedWriter + " (start its agent)");
+        }
+        return CommandOutcome.accepted(
+                new SwitchEntries.SwitchStarted(
+                        group.name(),
+                        group.epoch(),
+                        Trigger.MANUAL,
+                        false,
+                        target,
+                        null,
+                        acceptDataLoss,
+                        0,
+                        snapshot.timeouts().hooks().hasAfterHook(),
+                        command.actor(),
+                        command.reason(),
+                        snapshot.timestamps().detection(),
+                        snapshot.evidence(),
+                        snapshot.timestampMillis()),
+                "failover of group '" + group.name() + "' from " + group.primary()
+                        + (target == null ? "" : " to " + target) + " begins");
+    }
+}

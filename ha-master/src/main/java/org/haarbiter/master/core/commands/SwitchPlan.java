@@ -1,0 +1,171 @@
+package org.haarbiter.master.core.commands;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.CandidateRanking;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The plan of a manual switch that would start now. The switch is judged like a real one, but nothing is done.
+ *
+ * @param switchover whether the primary is drained first; otherwise it is replaced as if it were lost
+ * @param target the member that would take over, as far as that can be known before replicas are cut off; null if none would
+ * @param accepted whether the switch would begin
+ * @param message the answer that the operator would get
+ * @param candidates all other members, the best first
+ * @param simulate the group once the switch is done and its old primary, if well, follows; null if the switch wouldn't begin
+ */
+public record SwitchPlan(
+        boolean switchover,
+        @Nullable String target,
+        boolean accepted,
+        String message,
+        List<Candidate> candidates,
+        @Nullable Group simulate) {
+
+    private static final String ACTOR = "plan";
+
+    /** Copies the candidates. */
+    public SwitchPlan {
+        candidates = List.copyOf(candidates);
+    }
+
+    /**
+     * A member that could take over.
+     *
+     * @param rejection the reason why the member can't take over; empty if it can
+     * @param electable whether the member may be chosen automatically; other members must be named
+     * @param missing how much the primary was heard to have that this member hasn't received; -1 if either of them wasn't heard
+     */
+    public record Candidate(Member member, String rejection, boolean electable, long missing) {}
+
+    /**
+     * Makes a plan.
+     *
+     * @param snapshot the view of an adopted group
+     * @param failover whether the primary is to be replaced as if it were lost, even if it is well
+     * @param target the member that is to take over; null for the best
+     */
+    public static SwitchPlan of(ClusterState state, GroupSnapshot snapshot, boolean failover, @Nullable String target) {
+        Group group = snapshot.adopted();
+        boolean switchover = !failover && SwitchoverInitiator.isPrimaryHealthy(snapshot, group);
+        List<ReceivedReport> eligible = new ArrayList<>();
+        List<Candidate> manualOnly = new ArrayList<>();
+        List<Candidate> ineligible = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            if (member.name().equals(group.primary())) {
+                continue;
+            }
+            CommandOutcome outcome = command(group, switchover, member.name()).validate(snapshot);
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (outcome.entry() != null && lastReport != null && EligibilityCheck.isElectable(snapshot, member)) {
+                eligible.add(lastReport);
+            } else {
+                (outcome.entry() == null ? ineligible : manualOnly).add(candidate(snapshot, member, outcome));
+            }
+        }
+        List<Candidate> candidates = new ArrayList<>();
+        while (!eligible.isEmpty()) {
+            ReceivedReport best = CandidateRanking.best(snapshot, eligible);
+            eligible.remove(best);
+            Member member = group.member(best.report().member());
+            candidates.add(candidate(
+                    snapshot, member, command(group, switchover, member.name()).validate(snapshot)));
+        }
+        String best = candidates.isEmpty() ? null : candidates.get(0).member().name();
+        candidates.addAll(manualOnly);
+        candidates.addAll(ineligible);
+        CommandOutcome outcome = command(group, switchover, target).validate(snapshot);
+        LogEntry entry = outcome.entry();
+        String successor = entry == null
+                ? null
+                : entry instanceof SwitchEntries.PreparationStarted preparation
+                        ? preparation.candidate()
+                        : target == null ? best : target;
+        return new SwitchPlan(
+                switchover,
+                successor,
+                entry != null,
+                outcome.message(),
+                candidates,
+                successor == null ? null : simulate(state, snapshot, switchover, successor));
+    }
+
+    private static Command.SnapshotCommand command(Group group, boolean switchover, @Nullable String target) {
+        return switchover
+                ? new Command.Switchover(group.name(), target, ACTOR, ACTOR)
+                : new Command.Failover(group.name(), target, false, ACTOR, ACTOR);
+    }
+
+    private static Candidate candidate(GroupSnapshot snapshot, Member member, CommandOutcome outcome) {
+        ReceivedReport lastReport = snapshot.reportOf(member.name());
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        return new Candidate(
+                member,
+                outcome.entry() == null ? outcome.message() : "",
+                EligibilityCheck.isElectable(snapshot, member),
+                lastReport == null || primary == null ? -1 : primary.received().countAheadOf(lastReport.received()));
+    }
+
+    /** The group after the switch, computed from the very entries that the switch would write. */
+    private static @Nullable Group simulate(
+            ClusterState state, GroupSnapshot snapshot, boolean switchover, String target) {
+        Group group = snapshot.adopted();
+        TreeSet<String> replicas = new TreeSet<>();
+        group.replicas().forEach(replica -> replicas.add(replica.name()));
+        long epoch = group.epoch() + 1;
+        TreeMap<String, String> noDetails = new TreeMap<>();
+        List<LogEntry> entries = new ArrayList<>(List.of(
+                new SwitchEntries.SwitchStarted(
+                        group.name(),
+                        group.epoch(),
+                        Trigger.MANUAL,
+                        switchover,
+                        target,
+                        null,
+                        false,
+                        0,
+                        false,
+                        ACTOR,
+                        ACTOR,
+                        Detection.NONE,
+                        noDetails,
+                        snapshot.timestampMillis()),
+                new SwitchEntries.CandidateSelected(
+                        group.name(),
+                        epoch,
+                        target,
+                        "",
+                        "",
+                        "",
+                        replicas,
+                        ACTOR,
+                        noDetails,
+                        snapshot.timestampMillis()),
+                new SwitchEntries.SwitchCompleted(group.name(), epoch, noDetails, snapshot.timestampMillis())));
+        if (SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
+            entries.add(new MemberEntries.MemberJoined(
+                    group.name(), epoch, group.primaryMember(), ACTOR, snapshot.timestampMillis()));
+        }
+        ClusterState next = state;
+        for (LogEntry entry : entries) {
+            next = entry.applyTo(next, state.dnsIndex() + 1);
+        }
+        return next.group(group.name());
+    }
+}

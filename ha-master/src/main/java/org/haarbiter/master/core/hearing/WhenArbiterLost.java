@@ -1,9 +1,0 @@
-package org.haarbiter.master.core.hearing;
-
-/** The behaviour of a primary when no master answers its agent any more. */
-public enum WhenArbiterLost {
-    /** The primary goes on while the agents of all its peers extend its lease. */
-    HOLD,
-    /** The primary refuses writes from the end of its lease on. */
-    FENCE
-}

@@ -1,5 +1,0 @@
-/** The reports that a leader has heard from its groups, and the conclusions from silence and time. */
-@NullMarked
-package org.haarbiter.master.core.hearing;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,125 @@
+package org.haarbiter.master.core.observed;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.master.core.state.CheckedEndpoint;
+import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.Masters;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The masters' votes on the endpoints, and the resulting judgements. An endpoint's health changes when a majority of all configured
+ * masters has said so lately. A master counts for neither side if it is silent, or reports on a group as it was before it was last
+ * set. So a master that is cut off from an endpoint, or from the leader, moves no clients. Confined to the arbiter's thread.
+ */
+public final class EndpointVotes {
+    /** The maximum number of endpoints that are judged at once. An entry's size is limited, and the rest is judged after the next report. */
+    private static final int MAX_PER_ENTRY = 256;
+
+    private record Vote(EndpointReport report, long requestedNanos) {}
+
+    private final Masters masters;
+    private final long voteTtlNanos;
+    private final TreeMap<String, Vote> votes = new TreeMap<>();
+
+    /**
+     * Starts without any votes.
+     *
+     * @param voteTtlNanos how long a master's report counts after the master was asked
+     */
+    public EndpointVotes(Masters masters, long voteTtlNanos) {
+        this.masters = masters;
+        this.voteTtlNanos = voteTtlNanos;
+    }
+
+    /** Discards the reports that were given to an earlier leader. */
+    public void clear() {
+        votes.clear();
+    }
+
+    /** Records a master's report, which may be this master's own. */
+    public void recordReport(String master, EndpointReport report, long requestedNanos) {
+        Vote previous = votes.get(master);
+        boolean known = master.equals(masters.self()) || masters.others().contains(master);
+        if (known && (previous == null || previous.requestedNanos() < requestedNanos)) {
+            votes.put(master, new Vote(report, requestedNanos));
+        }
+    }
+
+    /** How many masters must agree. */
+    int quorum() {
+        return voters().size() / 2 + 1;
+    }
+
+    SortedSet<String> voters() {
+        TreeSet<String> names = new TreeSet<>(masters.others());
+        names.add(masters.self());
+        return names;
+    }
+
+    /** Each master's current finding on an endpoint; null for a master that reports nothing. */
+    public SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
+            EndpointGroup group, String endpoint, long nowNanos) {
+        TreeMap<String, EndpointReport.@Nullable CheckResult> findings = new TreeMap<>();
+        for (String master : voters()) {
+            Vote vote = votes.get(master);
+            EndpointReport.GroupFindings groupFindings = vote == null || nowNanos - vote.requestedNanos() > voteTtlNanos
+                    ? null
+                    : vote.report().groups().get(group.name());
+            findings.put(
+                    master,
+                    groupFindings == null || groupFindings.setIndex() != group.setIndex()
+                            ? null
+                            : groupFindings.findings().get(endpoint));
+        }
+        return findings;
+    }
+
+    /** The judgements to decide on, by group and endpoint; empty if nothing changes. */
+    public SortedMap<String, SortedMap<String, EndpointGroup.HealthVerdict>> evaluate(
+            SortedMap<String, EndpointGroup> groups, long nowNanos) {
+        TreeMap<String, SortedMap<String, EndpointGroup.HealthVerdict>> verdicts = new TreeMap<>();
+        int count = 0;
+        for (EndpointGroup group : groups.values()) {
+            TreeMap<String, EndpointGroup.HealthVerdict> groupVerdicts = new TreeMap<>();
+            group.endpoints().forEach((endpoint, checked) -> {
+                EndpointGroup.HealthVerdict verdict =
+                        evaluate(checked.state().health(), findingsOf(group, endpoint, nowNanos));
+                if (verdict != null) {
+                    groupVerdicts.put(endpoint, verdict);
+                }
+            });
+            if (!groupVerdicts.isEmpty()) {
+                verdicts.put(group.name(), groupVerdicts);
+                count += groupVerdicts.size();
+            }
+            if (count >= MAX_PER_ENTRY) {
+                break;
+            }
+        }
+        return verdicts;
+    }
+
+    private EndpointGroup.@Nullable HealthVerdict evaluate(
+            CheckedEndpoint.Health currentHealth, SortedMap<String, EndpointReport.@Nullable CheckResult> findings) {
+        List<String> healthy = new ArrayList<>();
+        List<String> unhealthy = new ArrayList<>();
+        findings.forEach((master, finding) -> {
+            if (finding != null) {
+                (finding.healthy() ? healthy : unhealthy).add(master + ": " + finding.detail());
+            }
+        });
+        if (unhealthy.size() >= quorum()) {
+            return currentHealth == CheckedEndpoint.Health.UNHEALTHY
+                    ? null
+                    : new EndpointGroup.HealthVerdict(false, String.join("; ", unhealthy));
+        }
+        return healthy.size() < quorum() || currentHealth == CheckedEndpoint.Health.HEALTHY
+                ? null
+                : new EndpointGroup.HealthVerdict(true, String.join("; ", healthy));
+    }
+}

@@ -1,0 +1,143 @@
+package org.haarbiter.master.core.observed;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Compares the stamps that a group's agents report with the log. A restored log carries no marker, so every master process starts by
+ * assuming that its log may be outdated. Agents that have not reached their server count too, as does every node of an Elasticsearch
+ * cluster. Confined to the arbiter's thread.
+ */
+public final class EpochReports {
+    /** No log issues a higher epoch. Higher reports are ignored, so that a faulty agent cannot make the epoch overflow. */
+    public static final long MAX_EPOCH = 1L << 53;
+
+    private static final class AgentStamp {
+        private final String member;
+        private final HostPort address;
+        private EpochStamp stamp = EpochStamp.NONE;
+        private long probedAfterSequence = -1;
+
+        /** When the agent last appeared, or showed a new stamp or a new answer from any leader. */
+        private long changedNanos;
+
+        private long arrivedNanos;
+
+        AgentStamp(String member, HostPort address) {
+            this.address = address;
+            this.member = member;
+        }
+    }
+
+    private final PerAgent<AgentStamp> agents = new PerAgent<>(agent -> {});
+    private boolean confirmed;
+
+    /** Records a heartbeat, and returns true if it has a newer stamp than the agent reported before. */
+    public boolean record(Heartbeat heartbeat, long arrivedNanos, long timeoutNanos) {
+        MemberReport memberReport = heartbeat.report();
+        AgentStamp agent = agents.touch(
+                memberReport.member(),
+                memberReport.agentName(),
+                () -> new AgentStamp(memberReport.member(), memberReport.address()));
+        EpochStamp stamp = memberReport.peerLeaseStatus().stamp();
+        boolean newer = stamp.isAfter(agent.stamp) && stamp.epoch() <= MAX_EPOCH;
+        if (newer) {
+            agent.stamp = stamp;
+        }
+        if (newer
+                || agent.probedAfterSequence != heartbeat.probedAfterSequence()
+                || arrivedNanos - agent.arrivedNanos >= timeoutNanos) {
+            agent.probedAfterSequence = heartbeat.probedAfterSequence();
+            agent.changedNanos = arrivedNanos;
+        }
+        agent.arrivedNanos = arrivedNanos;
+        return newer;
+    }
+
+    /** True if an agent of another group with the same name has reported, which it can only do before this master knows the group. */
+    public boolean hasForeignAgent(Group group) {
+        return agents.values().stream().anyMatch(agent -> group.isForeign(agent.member, agent.address, agent.stamp));
+    }
+
+    /** Records that the log's primary was seen writable, or that a rule or an operator has decided on the primary. */
+    public void confirm() {
+        confirmed = true;
+    }
+
+    /** True if the log may be acted on, provided that no agent {@linkplain #unknownTo knows more}. */
+    public boolean isConfirmed(Group group) {
+        return confirmed || enoughReported(group);
+    }
+
+    /**
+     * True if a failover that the log lacks would have been reported by now. That takes stamps from half of the primary and its replicas,
+     * including a replica. An agent without a stamp may have lost it, and counts only once there is no member left to wait for.
+     */
+    public boolean enoughReported(Group group) {
+        SortedMap<String, EpochStamp> stamps = stamps();
+        List<Member> replicas = group.replicas();
+        long stampedReplicas = replicas.stream()
+                .filter(replica -> hasStamp(stamps, replica.name()))
+                .count();
+        long stampedMembers = stampedReplicas + (hasStamp(stamps, group.primary()) ? 1 : 0);
+        return stamps.keySet().containsAll(group.members().keySet())
+                || (2 * stampedMembers >= replicas.size() + 1 && (stampedReplicas > 0 || replicas.isEmpty()));
+    }
+
+    private static boolean hasStamp(SortedMap<String, EpochStamp> stamps, String member) {
+        return stamps.getOrDefault(member, EpochStamp.NONE).epoch() > 0;
+    }
+
+    /** The newest stamp of each member that has reported since this master started; {@link EpochStamp#NONE} if it has none. */
+    public SortedMap<String, EpochStamp> stamps() {
+        return byMember(agents.values());
+    }
+
+    /** The newest stamp that the log lacks, for each member that has reported one. Empty unless the log is outdated. */
+    public SortedMap<String, EpochStamp> unknownTo(Group group) {
+        return byMember(agentsAheadOfLog(group));
+    }
+
+    /** The last time at which an agent that knows more than the log appeared or got an answer, which only other masters give it. */
+    public long lastChangeNanos(Group group) {
+        return agentsAheadOfLog(group).stream()
+                .mapToLong(agent -> agent.changedNanos)
+                .max()
+                .orElse(Long.MIN_VALUE);
+    }
+
+    private List<AgentStamp> agentsAheadOfLog(Group group) {
+        List<AgentStamp> ahead = new ArrayList<>();
+        agents.forEach(agent -> {
+            if (!group.issued(agent.stamp)) {
+                ahead.add(agent);
+            }
+        });
+        return ahead;
+    }
+
+    private static SortedMap<String, EpochStamp> byMember(List<AgentStamp> agentStamps) {
+        TreeMap<String, EpochStamp> stamps = new TreeMap<>();
+        agentStamps.forEach(agent -> stamps.merge(agent.member, agent.stamp, (a, b) -> b.isAfter(a) ? b : a));
+        return stamps;
+    }
+
+    /** True if the masters must decide nothing for the group: its log is outdated, or not known to be current. */
+    public boolean blocksDecisions(@Nullable Group group) {
+        return group != null && (!isConfirmed(group) || !agentsAheadOfLog(group).isEmpty());
+    }
+
+    /** The newest of some stamps; {@link EpochStamp#NONE} if there are none. */
+    public static EpochStamp newest(SortedMap<String, EpochStamp> stamps) {
+        return stamps.values().stream().reduce(EpochStamp.NONE, (a, b) -> b.isAfter(a) ? b : a);
+    }
+}

@@ -1,0 +1,188 @@
+package org.haarbiter.master.core.observed;
+
+import java.util.TreeMap;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.state.Group;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects members that have less than they reported before, as after a restore from a snapshot. The member's agent cannot detect that if
+ * its own state was restored too. Every master keeps the marks in memory, so they survive a change of leader. A master without a recent
+ * mark of a restarted server marks its reports as {@linkplain ReceivedReport#unverified unverified}. Confined to the arbiter's thread.
+ */
+public final class HighWaterMarks {
+    /**
+     * The most that a member has reported.
+     *
+     * @param instance the server process that reported it
+     * @param received includes every write that the member was known to have acknowledged. A crash can lose the unapplied part
+     * @param applied the part that a durable server keeps in a crash
+     * @param writableEpoch the epoch under which the member was the writable primary; 0 if it wasn't
+     * @param arrivedNanos when the report arrived, on the master's monotonic clock
+     */
+    public record Mark(String instance, Position received, Position applied, long writableEpoch, long arrivedNanos) {}
+
+    private static final class TrackedMember {
+        private Mark mark;
+
+        /** False if the mark itself may come from restored data. */
+        private boolean verified;
+
+        /** True if the mark's process was reported as exited, so that it acknowledged nothing later. */
+        private boolean exited;
+
+        /** When this master first saw the member below its mark; null while it isn't. */
+        private @Nullable Long belowSinceNanos;
+
+        TrackedMember(Mark mark) {
+            this.mark = mark;
+        }
+    }
+
+    private final TreeMap<String, TrackedMember> members = new TreeMap<>();
+    private final long heartbeatTimeoutNanos;
+
+    /** When a primary was last seen to advance. A mark that is much older says nothing about what its member acknowledged since. */
+    private long lastWriteNanos = Long.MIN_VALUE;
+
+    public HighWaterMarks(long heartbeatTimeoutNanos) {
+        this.heartbeatTimeoutNanos = heartbeatTimeoutNanos;
+    }
+
+    /**
+     * Records a member's report.
+     *
+     * @param primary the latest report of the group's primary; null if there is none
+     * @return the report, {@linkplain ReceivedReport#belowMark marked} while the member is below its high-water mark
+     */
+    public ReceivedReport check(@Nullable Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
+        MemberReport report = received.report();
+        String member = report.member();
+        boolean confirmed = !report.data().unconfirmedStart();
+        if (group == null
+                || report.positionKind() != group.positionKind()
+                || !group.members().containsKey(member)
+                || report.rebuilding()) {
+            forget(member);
+            // A restarted master hears agents before it has applied its log, and may decide on these reports.
+            return confirmed ? received : received.asUnverified();
+        }
+        if (report.writableEpoch() == group.epoch()) {
+            lastWriteNanos = Math.max(lastWriteNanos, received.since().receivedNanos());
+        }
+        boolean exited = report.state() == ServerState.DEAD;
+        TrackedMember tracked = members.get(member);
+        if (tracked == null) {
+            // The report of an exited server has the last position that its agent saw, if any.
+            if (report.state() != ServerState.RUNNING
+                    && !(exited && !received.received().isEmpty())) {
+                return confirmed ? received : received.asUnverified();
+            }
+            tracked = new TrackedMember(markOf(received));
+            members.put(member, tracked);
+        }
+        if (report.state() == ServerState.RUNNING) {
+            compare(tracked, group, received, primary);
+        } else if (exited
+                && report.instance().equals(tracked.mark.instance())
+                && tracked.belowSinceNanos == null
+                && received.received().covers(tracked.mark.received())) {
+            tracked.mark = markOf(received);
+            tracked.verified |= confirmed;
+            tracked.exited = true;
+        }
+        ReceivedReport checked = confirmed || tracked.verified ? received : received.asUnverified();
+        return tracked.belowSinceNanos == null ? checked : checked.belowMark(tracked.mark);
+    }
+
+    private void compare(
+            TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
+        MemberReport report = received.report();
+        if (!reachesMark(received, tracked.mark) && !isCurrent(tracked, group, received, primary)) {
+            tracked.verified = false;
+            if (tracked.belowSinceNanos == null) {
+                tracked.belowSinceNanos = received.arrivedNanos();
+            }
+            return;
+        }
+        boolean recent = tracked.exited
+                || report.instance().equals(tracked.mark.instance())
+                || lastWriteNanos <= tracked.mark.arrivedNanos() + heartbeatTimeoutNanos;
+        tracked.verified = !report.data().unconfirmedStart() || (tracked.verified && recent);
+        tracked.belowSinceNanos = null;
+        // A restarted Redis server's position replaces the mark only once the server is part of the group's history
+        // again.
+        if (!report.positionKind().resyncsAutomatically() || report.historyComplete()) {
+            tracked.mark = markOf(received);
+            tracked.exited = false;
+        }
+    }
+
+    private static Mark markOf(ReceivedReport received) {
+        MemberReport report = received.report();
+        return new Mark(
+                report.instance(),
+                received.comparablePosition(),
+                received.hasPriorPosition() ? received.comparablePosition() : received.applied(),
+                report.writableEpoch(),
+                received.arrivedNanos());
+    }
+
+    private static boolean reachesMark(ReceivedReport received, Mark mark) {
+        MemberReport report = received.report();
+        PositionKind kind = report.positionKind();
+        boolean sameProcess = report.instance().equals(mark.instance());
+        if (kind.gtidBased()
+                && sameProcess
+                && mark.writableEpoch() > 0
+                && report.writableEpoch() == mark.writableEpoch()) {
+            // An operator may delete an unused GTID domain on a MariaDB primary.
+            return mark.applied().lostIn(received.applied()).isEmpty();
+        }
+        if (!kind.resyncsAutomatically()) {
+            // While a process runs, its agent tracks what it drops from its relay log, and repointing a replica does
+            // that
+            // legitimately. What a stream's consumer has not applied is still in the stream.
+            return received.received().covers(sameProcess || kind.streamed() ? mark.applied() : mark.received());
+        }
+        if (received.hasPriorPosition()) {
+            return !report.eligibility().prior().rolledBack() && !received.isBehind(mark.received());
+        }
+        // An empty server, or one that has loaded a file without an offset, has no position to compare.
+        if (received.received().transactions() <= 1 || received.received().covers(mark.received())) {
+            return true;
+        }
+        // A running server may begin an unrelated history, for example when it frees its backlog.
+        return report.historyComplete() && !(sameProcess && mark.received().covers(received.received()));
+    }
+
+    /**
+     * True if the member was promoted after its mark, or has everything that the primary had after the member fell below its mark. The
+     * rest of the mark, such as errant transactions, is not part of the group's history and never comes back.
+     */
+    private static boolean isCurrent(
+            TrackedMember tracked, Group group, ReceivedReport received, @Nullable ReceivedReport primary) {
+        MemberReport report = received.report();
+        if (report.member().equals(group.primary())) {
+            return report.writableEpoch() == group.epoch()
+                    && report.instance().equals(group.primaryInstance())
+                    && tracked.mark.writableEpoch() != group.epoch();
+        }
+        Long belowSince = tracked.belowSinceNanos;
+        return belowSince != null
+                && primary != null
+                && primary.report().state() == ServerState.RUNNING
+                && primary.report().writableEpoch() == group.epoch()
+                && primary.missedMark() == null
+                && primary.probedNanos() >= belowSince
+                && received.received().covers(primary.received());
+    }
+
+    /** Forgets a member's mark. */
+    public void forget(String member) {
+        members.remove(member);
+    }
+}

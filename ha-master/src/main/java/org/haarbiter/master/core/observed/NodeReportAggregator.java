@@ -1,0 +1,188 @@
+package org.haarbiter.master.core.observed;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.text.TextSanitizer;
+import org.haarbiter.common.protocol.WireLimits;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Combines the reports of the agents of one cluster's nodes into a sighting of the member. The agent beside the elected node speaks
+ * for all. The other agents count if no node is elected: then the cluster has ended, hangs, or holds an election. Confined to the
+ * arbiter's thread.
+ */
+public final class NodeReportAggregator {
+    /**
+     * The part of a node's report that the rules need. A whole report may have a megabyte, and one agent may speak for as many nodes as
+     * it likes to name.
+     *
+     * @param elected whether the node speaks for all, unless it is dead
+     * @param acceptedTerm the newest master term of which the agent has accepted a goal
+     */
+    private record NodeState(ServerState state, String detail, boolean elected, long acceptedTerm, long arrivedNanos) {}
+
+    private final TreeMap<String, NodeState> nodes = new TreeMap<>();
+    private String clusterId = "";
+    private String electedNode = "";
+    private long term;
+
+    /** The latest sighting of the whole cluster. */
+    private @Nullable MemberReport lastClusterReport;
+
+    /** The cluster's nodes, as the agent that last spoke for the cluster knew them. */
+    private TreeSet<String> knownNodes = new TreeSet<>();
+
+    /**
+     * Records the report of a node's agent.
+     *
+     * @param heartbeatTimeoutNanos the age beyond which a report says nothing about the present
+     * @return the resulting sighting of the cluster; null if the report changes nothing
+     */
+    @Nullable
+    public MemberReport aggregate(MemberReport report, long arrivedNanos, long heartbeatTimeoutNanos) {
+        ClusterNode node = Objects.requireNonNull(report.node(), "the member is one server");
+        if (nodes.size() >= WireLimits.MAX_NODES && !nodes.containsKey(node.name())) {
+            // Names that nobody has had for long, or that one agent has made up.
+            nodes.entrySet().stream()
+                    .min(Comparator.comparingLong(entry -> entry.getValue().arrivedNanos()))
+                    .ifPresent(oldest -> nodes.remove(oldest.getKey()));
+        }
+        nodes.put(
+                node.name(),
+                new NodeState(report.state(), report.detail(), node.elected(), report.acceptedTerm(), arrivedNanos));
+        boolean dead = report.state() == ServerState.DEAD;
+        if (!dead && node.elected() && (node.term() >= term || !node.cluster().equals(clusterId))) {
+            electedNode = node.name();
+            term = node.term();
+            clusterId = node.cluster();
+            knownNodes = new TreeSet<>(node.nodes().keySet());
+            lastClusterReport = report;
+            return clusterReport(report, report, report.state(), report.detail(), arrivedNanos - heartbeatTimeoutNanos);
+        }
+        // Of what the cluster holds whoever spoke last knows most.
+        MemberReport base = lastClusterReport == null ? report : lastClusterReport;
+        TreeSet<String> allNodes = new TreeSet<>(knownNodes);
+        allNodes.addAll(node.nodes().keySet());
+        allNodes.add(node.name());
+        long cutoffNanos = arrivedNanos - heartbeatTimeoutNanos;
+        if (dead) {
+            List<String> exitDetails = new ArrayList<>();
+            long minAcceptedTerm = Long.MAX_VALUE;
+            for (String name : allNodes) {
+                NodeState nodeState = freshState(name, cutoffNanos);
+                if (nodeState == null || nodeState.state() != ServerState.DEAD) {
+                    return null;
+                }
+                exitDetails.add(name + ": " + nodeState.detail());
+                minAcceptedTerm = Math.min(minAcceptedTerm, nodeState.acceptedTerm());
+            }
+            // One that was never seen to be part of the cluster tells nothing of the others.
+            return node.nodes().isEmpty() && knownNodes.isEmpty()
+                    ? null
+                    : base.ofCluster(
+                            ServerState.DEAD,
+                            TextSanitizer.truncate(
+                                    (allNodes.size() == 1
+                                                    ? "its node has ended: "
+                                                    : "all " + allNodes.size() + " nodes have ended: ")
+                                            + String.join("; ", exitDetails),
+                                    WireLimits.MAX_TEXT),
+                            minAcceptedTerm,
+                            Set.of(),
+                            base.problems());
+        }
+        NodeState electedState = freshState(electedNode, cutoffNanos);
+        boolean electedAlive =
+                electedState != null && electedState.state() != ServerState.DEAD && electedState.elected();
+        return report.state() == ServerState.HUNG && !electedAlive
+                ? clusterReport(base, report, ServerState.HUNG, node.name() + ": " + report.detail(), cutoffNanos)
+                : null;
+    }
+
+    /** True if a node's agent was heard since then and reports the cluster at work, whether or not an agent speaks for the cluster. */
+    public boolean isActive(long sinceNanos) {
+        return nodes.values().stream()
+                .anyMatch(nodeState -> nodeState.arrivedNanos() >= sinceNanos
+                        && (nodeState.state() == ServerState.RUNNING || nodeState.state() == ServerState.REFUSING));
+    }
+
+    /**
+     * The reports of the nodes' agents that were heard since then, one for each node. Operators see them if no agent speaks for the
+     * cluster.
+     */
+    public List<String> describeNodes(long sinceNanos) {
+        List<String> messages = new ArrayList<>();
+        nodes.forEach((name, nodeState) -> {
+            if (nodeState.arrivedNanos() >= sinceNanos) {
+                messages.add(name + " " + describe(nodeState));
+            }
+        });
+        return messages;
+    }
+
+    private static String describe(NodeState nodeState) {
+        return "is " + nodeState.state().name().toLowerCase(Locale.ROOT)
+                + (nodeState.detail().isEmpty() ? "" : ": " + nodeState.detail());
+    }
+
+    private MemberReport clusterReport(
+            MemberReport base, MemberReport reporter, ServerState state, String detail, long sinceNanos) {
+        return base.ofCluster(
+                state, detail, base.acceptedTerm(), unavailableNodes(base, sinceNanos), problems(reporter, sinceNanos));
+    }
+
+    /**
+     * The nodes that the cluster may still count for a while, though clients would wait for them in vain. Elasticsearch takes half a
+     * minute to miss a node that hangs. Empty if all nodes are affected: then it makes no difference, and names must hold an address.
+     */
+    private Set<String> unavailableNodes(MemberReport base, long sinceNanos) {
+        ClusterNode node = base.node();
+        TreeSet<String> names = new TreeSet<>();
+        nodes.forEach((name, nodeState) -> {
+            if (nodeState.arrivedNanos() >= sinceNanos
+                    && (nodeState.state() == ServerState.HUNG || nodeState.state() == ServerState.DEAD)) {
+                names.add(name);
+            }
+        });
+        return node != null && names.containsAll(node.nodes().keySet()) ? Set.of() : names;
+    }
+
+    private @Nullable NodeState freshState(String name, long sinceNanos) {
+        NodeState nodeState = nodes.get(name);
+        return nodeState != null && nodeState.arrivedNanos() >= sinceNanos ? nodeState : null;
+    }
+
+    /** The problems of the node that speaks for the cluster, and the problems of the other nodes. */
+    private List<Problem> problems(MemberReport reporter, long sinceNanos) {
+        List<Problem> problems = new ArrayList<>(reporter.problems());
+        ClusterNode reporterNode = reporter.node();
+        nodes.forEach((name, nodeState) -> {
+            if (reporterNode != null && name.equals(reporterNode.name())) {
+                return;
+            }
+            if (nodeState.arrivedNanos() < sinceNanos) {
+                problems.add(Problem.warning(
+                        ProblemCode.AGENT_UNREACHABLE,
+                        "The agent of node " + name + " is unreachable.",
+                        "Check that ha-agent runs beside that node and can reach the masters."));
+            } else if (nodeState.state() != ServerState.RUNNING) {
+                problems.add(Problem.warning(
+                        ProblemCode.CLUSTER_NODE_UNHEALTHY,
+                        Problem.withPeriod("Node " + name + " " + describe(nodeState)),
+                        "Check the node's log, and restart it if it has exited or is hung."));
+            }
+        });
+        return problems;
+    }
+}

@@ -1,0 +1,54 @@
+package org.haarbiter.master.core.observed;
+
+import java.util.Collections;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.MemberReport;
+
+/**
+ * The agents of a group that are heard but haven't reached their servers since their own start. Their reports say nothing about a
+ * server, so the server's last report and its silence stay as they are. Operators are told why. Confined to the arbiter's thread.
+ */
+public final class UnattachedAgents {
+    private record LastHeartbeat(MemberReport report, long session, long arrivedNanos) {}
+
+    /** The reports, by member. For a cluster with several agents this is the newest report of any of them. */
+    private final TreeMap<String, LastHeartbeat> heartbeats = new TreeMap<>();
+
+    public void recordHeartbeat(Heartbeat heartbeat, long arrivedNanos) {
+        heartbeats.put(
+                heartbeat.report().member(), new LastHeartbeat(heartbeat.report(), heartbeat.session(), arrivedNanos));
+    }
+
+    /** Records that this agent now reports on its server. */
+    public void onAttached(Heartbeat heartbeat) {
+        if (heartbeats.isEmpty()) {
+            return;
+        }
+        heartbeats.computeIfPresent(
+                heartbeat.report().member(), (member, last) -> last.session() == heartbeat.session() ? null : last);
+    }
+
+    /** Forgets the agents that weren't heard since this moment: they have ended, or can't reach this master. */
+    public void expireBefore(long nanos) {
+        if (!heartbeats.isEmpty()) {
+            heartbeats.values().removeIf(last -> last.arrivedNanos() < nanos);
+        }
+    }
+
+    public boolean isEmpty() {
+        return heartbeats.isEmpty();
+    }
+
+    /** The newest report of each member, if it arrived since this moment. */
+    public SortedMap<String, MemberReport> reportsSince(long nanos) {
+        TreeMap<String, MemberReport> reports = new TreeMap<>();
+        heartbeats.forEach((member, last) -> {
+            if (last.arrivedNanos() >= nanos) {
+                reports.put(member, last.report());
+            }
+        });
+        return Collections.unmodifiableSortedMap(reports);
+    }
+}

@@ -1,0 +1,342 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.EpochReports;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.GroupTombstone;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries.GroupAdopted;
+import org.haarbiter.master.core.state.MembershipHistory;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.PendingHooks;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RegisteredGroup;
+import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.WriterHistory;
+import org.jspecify.annotations.Nullable;
+
+/** The rule that adopts groups. */
+public final class AdoptionRule {
+
+    /** {@link Rule#ADOPT}. */
+    static Verdict check(GroupSnapshot snapshot) {
+        if (snapshot.group() != null) {
+            return new Skip("the group is adopted");
+        }
+        String ownerProblem = foreignOwnerReason(snapshot);
+        return ownerProblem != null ? new Block(ownerProblem) : checkUnowned(snapshot);
+    }
+
+    /** Why the group isn't adopted whatever its agents report, as a sentence; null unless another cluster keeps it. */
+    public static @Nullable String foreignOwnerReason(GroupSnapshot snapshot) {
+        return snapshot.fleet().ownerCluster().isEmpty()
+                ? null
+                : "not adopted: cluster " + snapshot.fleet().ownerCluster() + " keeps it ("
+                        + (snapshot.fleet().registered() == null
+                                ? "take these masters out of its agents' settings"
+                                : "it is to move here: hactl group move " + snapshot.name()
+                                        + " --to CLUSTER --reason ... goes on")
+                        + ")";
+    }
+
+    /** Why not even an operator may adopt the group; null unless one of its servers runs in a mode that agents cannot manage. */
+    public static @Nullable Block unsupportedMember(GroupSnapshot snapshot) {
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            Problem unsupported = lastReport.report().eligibility().unsupportedMode();
+            if (unsupported != null) {
+                return new Block(
+                        "not adopted: " + lastReport.report().member() + " cannot be managed: " + unsupported.message(),
+                        Remedy.of(unsupported));
+            }
+        }
+        return null;
+    }
+
+    /** The verdict on a group that isn't adopted, if no other cluster kept it. */
+    public static Verdict checkUnowned(GroupSnapshot snapshot) {
+        if (snapshot.fleet().nameConflict() != null) {
+            return new Block(snapshot.fleet().nameConflict());
+        }
+        Block unsupported = unsupportedMember(snapshot);
+        if (unsupported != null) {
+            return unsupported;
+        }
+        List<ReceivedReport> members = List.copyOf(snapshot.reports().values());
+        if (!snapshot.agents().unattached().isEmpty()) {
+            return new Block(unattachedMessage(snapshot));
+        }
+        GroupTombstone tombstone = snapshot.fleet().tombstone();
+        for (ReceivedReport lastReport : members) {
+            if (lastReport.report().acceptedEpoch() > (tombstone == null ? 0 : tombstone.epoch())) {
+                return new Block(
+                        "not adopted: the agent of " + lastReport.report().member() + " obeys other masters, at epoch "
+                                + lastReport.report().acceptedEpoch()
+                                + " (a group that comes from another cluster must be moved: docs/clusters.md;"
+                                + " if those masters are gone for good, restart its agents or name the primary)",
+                        namePrimaryRemedy(snapshot));
+            }
+        }
+        String mismatch = registrationMismatch(snapshot);
+        if (mismatch != null) {
+            return new Block(
+                    "not adopted: " + mismatch,
+                    Remedy.manualAdoption(snapshot, "", "To adopt the group as it is")
+                            .precededBy(Remedy.run("To stop waiting", "group forget " + snapshot.name())
+                                    .text()));
+        }
+        if (members.size() < 2) {
+            return new Block(
+                    "not adopted: " + (members.isEmpty() ? "no member is" : "only one member is") + " heard of",
+                    Remedy.manualAdoption(snapshot, "", "To adopt the group anyway"));
+        }
+        long settledSince = Math.max(
+                snapshot.leadership().leaderSinceNanos(), snapshot.leadership().listeningSinceNanos());
+        List<ReceivedReport> roots = new ArrayList<>();
+        for (ReceivedReport lastReport : members) {
+            MemberReport report = lastReport.report();
+            settledSince = Math.max(
+                    settledSince,
+                    Math.max(
+                            lastReport.since().firstSeenNanos(),
+                            lastReport.since().stateNanos()));
+            if (!snapshot.isInState(ServerState.RUNNING, report.member())) {
+                return new Block(
+                        "not adopted: " + report.member() + " is " + snapshot.describe(report.member(), lastReport));
+            }
+            if (report.rebuilding()) {
+                return new Block("not adopted: the data of " + report.member() + " isn't whole");
+            }
+            if (report.positionKind().streamed() ? report.writable() : report.source() == null) {
+                roots.add(lastReport);
+            }
+        }
+        if (roots.size() != 1) {
+            boolean streamed = members.get(0).report().positionKind().streamed();
+            return new Block(
+                    "not adopted: " + roots.size()
+                            + (streamed ? " members take writes (" : " members follow nobody (")
+                            + String.join(
+                                    ", ",
+                                    roots.stream().map(r -> r.report().member()).toList())
+                            + "), so it isn't clear which is the primary",
+                    namePrimaryRemedy(snapshot));
+        }
+        ReceivedReport root = roots.get(0);
+        String staleReason = staleReason(snapshot, root);
+        if (staleReason != null) {
+            return new Block("not adopted: " + staleReason, namePrimaryRemedy(snapshot));
+        }
+        List<Problem> blockers = root.report().eligibility().blockers();
+        if (!blockers.isEmpty()) {
+            // Once adopted it would be fenced and opened by an agent that can't do either.
+            return new Block(
+                    "not adopted: " + root.report().member() + " can't do a primary's work: "
+                            + blockers.get(0).message(),
+                    Remedy.of(blockers.get(0)));
+        }
+        if (!root.report().historyComplete() && !root.report().writable()) {
+            return new Block(
+                    "not adopted: " + root.report().member()
+                            + " was restarted and may have dropped acknowledged writes",
+                    Remedy.manualAdoption(snapshot, " --accept-data-loss", "To accept data loss"));
+        }
+        for (ReceivedReport lastReport : members) {
+            MemberReport report = lastReport.report();
+            if (report.member().equals(root.report().member())) {
+                continue;
+            }
+            if (!report.positionKind().streamed() && !root.report().address().equals(report.source())) {
+                return new Block("not adopted: " + report.member() + " follows " + report.source()
+                        + ", which is not the address of " + root.report().member() + " ("
+                        + root.report().address() + ")");
+            }
+            if (report.writable()) {
+                return new Block(
+                        "not adopted: " + report.member() + " is a replica and takes writes (set it read-only)");
+            }
+            if (report.positionKind() != root.report().positionKind()) {
+                return new Block("not adopted: " + report.member() + " and "
+                        + root.report().member() + " are different engines");
+            }
+            if (!root.received().covers(lastReport.received()) && !root.report().writable()) {
+                return new Block(
+                        "not adopted: " + MembershipRules.errantTransactions(lastReport, root),
+                        Remedy.manualAdoption(
+                                snapshot, " --accept-data-loss", "To adopt the group without those writes"));
+            }
+        }
+        if (snapshot.nowNanos() - settledSince
+                < Timeouts.nanos(snapshot.timeouts().waits().adoptionDelayMillis())) {
+            return new Block("not adopted yet: the topology is new");
+        }
+        return adopt(
+                snapshot,
+                root,
+                false,
+                "rule ADOPT",
+                "the others follow " + root.report().address());
+    }
+
+    private static Remedy namePrimaryRemedy(GroupSnapshot snapshot) {
+        String primary =
+                EpochReports.newest(snapshot.agents().epochs().stamps()).primary();
+        if (primary.isEmpty()) {
+            return Remedy.manualAdoption(snapshot, "", "To name the primary");
+        }
+        return Remedy.run("To name the primary once it is running", "promote " + snapshot.name() + " " + primary);
+    }
+
+    /** Why a read-only member may lack writes: the agents know of another primary that the log does not. Null if they do not. */
+    public static @Nullable String staleReason(GroupSnapshot snapshot, ReceivedReport member) {
+        Group group = snapshot.group();
+        EpochReports epochs = snapshot.agents().epochs();
+        EpochStamp newest = EpochReports.newest(group == null ? epochs.stamps() : epochs.unknownTo(group));
+        GroupTombstone tombstone = snapshot.fleet().tombstone();
+        String name = member.report().member();
+        return member.report().writable()
+                        || newest.epoch() <= (tombstone == null ? 0 : tombstone.epoch())
+                        || newest.primary().equals(name)
+                ? null
+                : name + " may have outdated data, because the agents know " + LogRecovery.describe(newest);
+    }
+
+    /**
+     * Explains that adoption waits for agents that haven't reached their servers. A part of a group isn't enough: an unseen server may
+     * be its primary.
+     */
+    private static String unattachedMessage(GroupSnapshot snapshot) {
+        List<String> names = List.copyOf(snapshot.agents().unattached().keySet());
+        return names.size() == 1
+                ? "not adopted: the agent of " + names.get(0) + " hasn't reached its server yet"
+                : "not adopted: the agents of " + String.join(", ", names) + " haven't reached their servers yet";
+    }
+
+    /** The differences from an operator's announcement, with the remedy; null if there are none, or nothing was announced. */
+    public static @Nullable String registrationMismatch(GroupSnapshot snapshot) {
+        RegisteredGroup registered = snapshot.fleet().registered();
+        if (registered == null) {
+            return null;
+        }
+        List<String> differences = new ArrayList<>();
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            MemberReport report = lastReport.report();
+            if (!registered.members().contains(report.address())) {
+                differences.add(report.member() + " is at " + report.address() + ", and expected are "
+                        + RegisteredGroup.describe(registered.members()) + " (see 'address' in its agent's settings)");
+            }
+            if (!report.engine().equals(registered.engine())) {
+                differences.add(report.member() + " is a server of engine " + report.engine() + ", and expected is "
+                        + registered.engine() + " (see 'group' and 'engine' in its agent's settings)");
+            }
+        }
+        SortedSet<HostPort> pendingMembers = snapshot.pendingMembers();
+        if (!pendingMembers.isEmpty()) {
+            differences.add("nothing is heard of the agents of " + RegisteredGroup.describe(pendingMembers)
+                    + ", which are expected (start ha-agent beside these servers)");
+        }
+        return differences.isEmpty() ? null : String.join("; ", differences);
+    }
+
+    /** The ID that the log or the agents already have for the group; 0 if there is none. */
+    private static long groupId(GroupSnapshot snapshot, MemberReport primary) {
+        Group outdated = snapshot.group();
+        if (outdated != null) {
+            return outdated.stamp().groupId();
+        }
+        long primaryGroupId = primary.peerLeaseStatus().stamp().groupId();
+        return primaryGroupId != 0
+                ? primaryGroupId
+                : EpochReports.newest(snapshot.agents().epochs().stamps()).groupId();
+    }
+
+    public static Fire adopt(
+            GroupSnapshot snapshot,
+            ReceivedReport primaryReport,
+            boolean acceptDataLoss,
+            String actor,
+            String evidence) {
+        MemberReport primary = primaryReport.report();
+        Group outdated = snapshot.group();
+        Policy policy = outdated == null ? snapshot.policyOnAdoption(primary.positionKind()) : outdated.policy();
+        TreeMap<String, Member> members = new TreeMap<>();
+        if (outdated != null) {
+            // A member that does not report may have been left behind by a switch that the log lacks.
+            outdated.members()
+                    .forEach((name, m) -> members.put(
+                            name,
+                            new Member(
+                                    name,
+                                    m.site(),
+                                    m.address(),
+                                    m.serverId(),
+                                    m.electable(),
+                                    MembershipStatus.AWAY,
+                                    null)));
+        }
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            MemberReport report = lastReport.report();
+            // Whoever follows the primary may have acknowledged, and counts even while it is down. Others join once
+            // they are fenced and their history is known: one that took writes before may have commits that still
+            // wait, and show in no position until its server is restarted.
+            boolean replicates = (primary.positionKind().streamed()
+                            ? !report.writable()
+                            : primary.address().equals(report.source()))
+                    && (primaryReport.received().covers(lastReport.received())
+                            || (primary.writable() && !acceptDataLoss));
+            boolean inSync = report.member().equals(primary.member()) || replicates;
+            MembershipStatus status = inSync ? MembershipStatus.FOLLOWING : MembershipStatus.AWAY;
+            members.put(report.member(), Member.of(report, status));
+        }
+        Group group = new Group(
+                snapshot.name(),
+                primary.engine(),
+                primary.positionKind(),
+                policy,
+                1,
+                new Group.PrimaryTerm(primary.member(), primary.instance(), 0, "", new TreeSet<>(), ""),
+                new Phase.Steady(),
+                members,
+                new Group.Maintenance(null, new TreeMap<>(), OperatorOverrides.NONE),
+                new Group.History(ConsecutiveFailovers.NONE, WriterHistory.UNKNOWN, MembershipHistory.NONE),
+                new Group.DnsState(new TreeMap<>(), ServingMembers.ofAll(members.navigableKeySet()), 0),
+                PendingHooks.NONE);
+        // A primary that is open already promises only what it does already; a fenced one opens on our terms.
+        int requiredAcks =
+                primary.writable() ? Math.min(primary.requiredAcks(), group.desiredAcks()) : group.initialAcks();
+        return new Fire(
+                new GroupAdopted(
+                        snapshot.name(),
+                        primary.engine(),
+                        primary.positionKind(),
+                        policy,
+                        new GroupAdopted.InitialPrimary(
+                                primary.member(), primary.instance(), requiredAcks, primary.received()),
+                        acceptDataLoss,
+                        members,
+                        outdated == null ? 0 : outdated.epoch(),
+                        EpochReports.newest(snapshot.agents().epochs().stamps()).epoch(),
+                        groupId(snapshot, primary),
+                        actor,
+                        evidence,
+                        snapshot.timestampMillis()),
+                "adopted with primary " + primary.member());
+    }
+}

@@ -1,0 +1,481 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.CandidateSelected;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/** Chooses the member that becomes the primary. */
+public final class CandidateSelector {
+    private static final String RETURNED_PROOF =
+            "the candidate before it opened nothing, and it holds all that clients were promised";
+
+    /** The follower that takes over in a planned switch without a named candidate; null if none can. */
+    public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot) {
+        return bestReplica(snapshot, replica -> true);
+    }
+
+    /** The best of the wanted followers. */
+    public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot, Predicate<Member> filter) {
+        List<ReceivedReport> eligible = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            ReceivedReport lastReport = snapshot.reports().get(replica.name());
+            if (lastReport != null
+                    && filter.test(replica)
+                    && EligibilityCheck.isElectable(snapshot, replica)
+                    && EligibilityCheck.promotionBlocker(snapshot, replica) == null
+                    && lastReport.isReplicating()) {
+                eligible.add(lastReport);
+            }
+        }
+        return eligible.isEmpty() ? null : CandidateRanking.best(snapshot, eligible);
+    }
+
+    /** {@link Rule#CHOOSE_SEALED}. */
+    static Verdict check(GroupSnapshot snapshot) {
+        return snapshot.adopted().phase() instanceof Phase.Sealing sealing
+                ? awaitSeals(snapshot, sealing)
+                : new Skip("no switch is under way");
+    }
+
+    /**
+     * What a choice starts from.
+     *
+     * @param sealed the followers that are sealed at this epoch
+     * @param candidates those of them that hold the most, and may be promoted
+     * @param oldPrimary the old primary, if it may take over again
+     * @param returnedMember a member that was away, and may take over
+     * @param wantsOtherPrimary see {@link #wantsOtherPrimary}
+     */
+    private record Selection(
+            Phase.Sealing sealing,
+            List<ReceivedReport> sealed,
+            List<ReceivedReport> candidates,
+            @Nullable ReceivedReport oldPrimary,
+            @Nullable ReceivedReport returnedMember,
+            boolean wantsOtherPrimary) {}
+
+    /** The first question: who is sealed? */
+    private static Verdict awaitSeals(GroupSnapshot snapshot, Phase.Sealing original) {
+        Group group = snapshot.adopted();
+        // A member that an operator named has as long as a planned switch. Then any will do: the group takes no writes.
+        // If a loss was accepted for the named member, it is waited for while it runs.
+        String target = original.target();
+        boolean targetTimedOut = target != null
+                && !(original.acceptDataLoss() && snapshot.isInState(ServerState.RUNNING, target))
+                && snapshot.phaseNanos()
+                        >= Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis());
+        Phase.Sealing sealing = targetTimedOut ? new Phase.Sealing(original.trigger(), null, false) : original;
+        if (snapshot.timestamps().hookVeto() == null
+                && snapshot.phaseNanos()
+                        < Timeouts.nanos(snapshot.timeouts().hooks().failoverMillis())) {
+            return new Block("the hook that runs before the switch has "
+                    + snapshot.timeouts().hooks().failoverMillis() + " ms, and hasn't ended yet");
+        }
+        List<ReceivedReport> sealed = new ArrayList<>();
+        List<String> unsealed = new ArrayList<>();
+        for (Member replica : group.replicas()) {
+            ReceivedReport lastReport = snapshot.reportOf(replica.name());
+            if (lastReport != null && lastReport.report().sealedEpoch() == group.epoch()) {
+                sealed.add(lastReport);
+            } else if (snapshot.isInState(ServerState.RUNNING, replica.name())) {
+                unsealed.add(replica.name());
+            }
+        }
+        // A write that Redis has confirmed to a waiting client may be on a single replica, and that one busy just now.
+        int waitMillis = group.positionKind().resyncsAutomatically()
+                ? Math.max(
+                        snapshot.timeouts().replicaWaitMillis(),
+                        snapshot.timeouts().waits().drainTimeoutMillis())
+                : snapshot.timeouts().replicaWaitMillis();
+        if (!unsealed.isEmpty() && snapshot.phaseNanos() < Timeouts.nanos(waitMillis)) {
+            return new Block("waiting for " + String.join(", ", unsealed) + " to be sealed");
+        }
+        return selectAmongSealed(snapshot, sealing, sealed, wantsOtherPrimary(snapshot, sealing, !unsealed.isEmpty()));
+    }
+
+    /**
+     * True while the old primary must not take over again, because the switch is meant to replace it and a replica may only be late. A
+     * replica that is trying to reconnect to its source can take seconds to seal.
+     *
+     * @param sealPending true if a running replica is not sealed yet
+     */
+    private static boolean wantsOtherPrimary(GroupSnapshot snapshot, Phase.Sealing sealing, boolean sealPending) {
+        Timeouts timeouts = snapshot.timeouts();
+        if (sealing.trigger() == Trigger.PRIMARY_ISOLATED) {
+            return sealPending && snapshot.phaseNanos() < Timeouts.nanos(IsolatedPrimaryRule.CONFIRMATION_MILLIS);
+        }
+        int timeoutMillis = Math.max(
+                timeouts.heartbeatTimeoutMillis(),
+                sealPending ? timeouts.waits().drainTimeoutMillis() : 0);
+        return sealing.trigger() == Trigger.MANUAL
+                && sealing.target() == null
+                && snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis);
+    }
+
+    /** The second question: can the old primary still write? Acknowledgements make that irrelevant; others wait until it can't. */
+    private static Verdict selectAmongSealed(
+            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed, boolean wantsOtherPrimary) {
+        Group group = snapshot.adopted();
+        List<ReceivedReport> candidates = new ArrayList<>();
+        ReceivedReport oldPrimary = wantsOtherPrimary ? null : LosslessProof.eligibleOldPrimary(snapshot, sealed);
+        boolean preferOldPrimary = sealing.trigger() == Trigger.PRIMARY_RESTARTED;
+        if (oldPrimary != null
+                && CandidateFilter.isEligible(snapshot, oldPrimary, sealing)
+                && (preferOldPrimary || sealing.target() != null)) {
+            return select(
+                    snapshot,
+                    oldPrimary,
+                    targetPosition(oldPrimary, sealing),
+                    sealed,
+                    "its own history holds every write it acknowledged");
+        }
+        for (ReceivedReport lastReport : LosslessProof.mostAdvanced(snapshot, sealed)) {
+            if (CandidateFilter.isEligible(snapshot, lastReport, sealing)) {
+                candidates.add(lastReport);
+            }
+        }
+        String fenceProof = OldPrimaryFenceCheck.fenceProof(snapshot);
+        ReceivedReport returnedMember = LosslessProof.returnedMember(snapshot, sealed, sealing);
+        ReceivedReport requested =
+                sealing.acceptDataLoss() ? OldPrimaryFenceCheck.sealedReport(snapshot, sealing.target()) : null;
+        if (requested != null && fenceProof != null) {
+            return select(
+                    snapshot,
+                    requested,
+                    targetPosition(requested, sealing),
+                    sealed,
+                    "data loss accepted by a person; " + fenceProof + describeLoss(snapshot, requested));
+        }
+        Selection selection = new Selection(sealing, sealed, candidates, oldPrimary, returnedMember, wantsOtherPrimary);
+        if (group.isLosslessByAcks() && !sealing.acceptDataLoss()) {
+            return selectByAcks(snapshot, selection, fenceProof);
+        }
+        if (fenceProof == null) {
+            return new Block("it isn't sure yet that " + group.primary() + " takes no writes; "
+                    + OldPrimaryFenceCheck.whyMayBeWritable(snapshot));
+        }
+        return selectByPositions(snapshot, selection, fenceProof);
+    }
+
+    /** The third question, for a lossless group of MySQL or MariaDB: what is proved? */
+    private static Verdict selectByAcks(GroupSnapshot snapshot, Selection selection, @Nullable String fenceProof) {
+        Group group = snapshot.adopted();
+        Phase.Sealing sealing = selection.sealing();
+        List<ReceivedReport> sealed = selection.sealed();
+        ReceivedReport oldPrimary = selection.oldPrimary();
+        List<ReceivedReport> candidates = selection.candidates();
+        ReceivedReport returnedMember = selection.returnedMember();
+        String proofGap = LosslessProof.proofGap(snapshot, sealed);
+        List<ReceivedReport> complete = proofGap != null
+                ? List.of()
+                : candidates.stream()
+                        .filter(c -> c.received().covers(group.floorPosition()))
+                        .toList();
+        if (!complete.isEmpty()) {
+            ReceivedReport best = CandidateRanking.best(snapshot, complete);
+            return select(
+                    snapshot,
+                    best,
+                    best.received(),
+                    sealed,
+                    guarantee(snapshot, sealing) + ": " + LosslessProof.countComplete(snapshot, sealed) + " of "
+                            + group.replicas().size() + " followers are sealed, commits waited for "
+                            + group.requiredAcks() + ", and it holds all that any of them has"
+                            + (fenceProof == null ? "" : "; " + fenceProof));
+        }
+        if (returnedMember != null) {
+            return select(snapshot, returnedMember, returnedMember.received(), sealed, RETURNED_PROOF);
+        }
+        if (oldPrimary != null && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)) {
+            return select(
+                    snapshot,
+                    oldPrimary,
+                    oldPrimary.received(),
+                    sealed,
+                    "its own history holds every write it acknowledged");
+        }
+        ReceivedReport newest = LosslessProof.mostAdvancedOfAll(snapshot, sealing);
+        if (newest != null) {
+            return select(
+                    snapshot,
+                    newest,
+                    newest.received(),
+                    sealed,
+                    "all servers of the group are back, and none has more: what restarts may have taken from them is"
+                            + (group.primaryTerm().unmanagedAcks().isEmpty()
+                                    ? " nowhere"
+                                    : " at most on " + group.primaryTerm().unmanagedAcks()));
+        }
+        return new Block(
+                "no proof that nothing is lost: " + (proofGap != null ? proofGap : noCandidateReason(sealed))
+                        + describeRestores(snapshot, sealed),
+                Remedy.manualRecovery(snapshot));
+    }
+
+    /** What the sealed replicas prove. After a log reset the primary may acknowledge writes that no replica has. */
+    private static String guarantee(GroupSnapshot snapshot, Phase.Sealing sealing) {
+        String primary = snapshot.adopted().primary();
+        ReceivedReport lastReport = snapshot.reportOf(primary);
+        boolean reset = sealing.trigger() == Trigger.PRIMARY_RESET
+                || (lastReport != null && lastReport.report().rebuilding());
+        return reset
+                ? "writes that " + primary
+                        + " acknowledged during or after its log reset or restore may be lost (after a reset,"
+                        + " a rebuild saves its new log to a file); earlier writes are kept"
+                : "lossless";
+    }
+
+    /**
+     * The third question, for all other groups.
+     *
+     * @param fenceProof why the old primary surely takes no writes
+     */
+    private static Verdict selectByPositions(GroupSnapshot snapshot, Selection selection, String fenceProof) {
+        Group group = snapshot.adopted();
+        Phase.Sealing sealing = selection.sealing();
+        List<ReceivedReport> sealed = selection.sealed();
+        ReceivedReport oldPrimary = selection.oldPrimary();
+        List<ReceivedReport> candidates = selection.candidates();
+        ReceivedReport returnedMember = selection.returnedMember();
+        if (returnedMember != null && !sealing.acceptDataLoss()) {
+            return select(
+                    snapshot, returnedMember, returnedMember.received(), sealed, RETURNED_PROOF + "; " + fenceProof);
+        }
+        Verdict recovery = selection.wantsOtherPrimary() ? null : FullRestartRecovery.check(snapshot, sealing, sealed);
+        if (recovery != null) {
+            return recovery;
+        }
+        if (!sealing.acceptDataLoss()) {
+            candidates = candidates.stream()
+                    .filter(candidate -> !LosslessProof.isUnconfirmedAfterLoss(snapshot, candidate))
+                    .toList();
+        }
+        if (!sealing.acceptDataLoss() && !candidates.isEmpty() && LosslessProof.unsealedMayBeAhead(group, sealed)) {
+            List<ReceivedReport> complete = candidates.stream()
+                    .filter(candidate -> candidate.report().historyComplete())
+                    .toList();
+            if (complete.isEmpty()) {
+                return awaitAllReplicas(snapshot, candidates.get(0).report().member());
+            }
+            candidates = complete;
+        }
+        if (group.durability() == Durability.LOSSLESS && !sealing.acceptDataLoss() && !candidates.isEmpty()) {
+            List<ReceivedReport> atEndOfStream =
+                    candidates.stream().filter(snapshot::knowsEndOfStream).toList();
+            if (atEndOfStream.isEmpty()) {
+                return new Block(
+                        "no proof that nothing is lost: "
+                                + candidates.get(0).report().member()
+                                + " hasn't been told yet how far its stream goes since "
+                                + fenceProof,
+                        Remedy.manualRecovery(snapshot));
+            }
+            candidates = atEndOfStream;
+        }
+        if (group.durability() == Durability.BOUNDED && !sealing.acceptDataLoss() && !candidates.isEmpty()) {
+            List<ReceivedReport> withinLagLimit = candidates.stream()
+                    .filter(candidate -> snapshot.lagLimitViolation(candidate) == null)
+                    .toList();
+            if (withinLagLimit.isEmpty()) {
+                return oldPrimary != null && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)
+                        ? select(
+                                snapshot,
+                                oldPrimary,
+                                oldPrimary.received(),
+                                sealed,
+                                "its own history is the newest, and it is back")
+                        : new Block(
+                                candidates.stream()
+                                        .map(candidate -> String.valueOf(snapshot.lagLimitViolation(candidate)))
+                                        .collect(Collectors.joining("; ")),
+                                Remedy.manualRecovery(snapshot));
+            }
+            candidates = withinLagLimit;
+        }
+        if (candidates.isEmpty()) {
+            return withoutCandidate(snapshot, selection);
+        }
+        ReceivedReport best = CandidateRanking.best(snapshot, candidates);
+        return select(
+                snapshot,
+                best,
+                targetPosition(best, sealing),
+                sealed,
+                (sealing.acceptDataLoss()
+                                ? "data loss accepted by a person; "
+                                : group.durability() == Durability.LOSSLESS
+                                        ? "lossless: it opens once it has applied its stream to the end; "
+                                        : "newest replica, which may lack the last writes; ")
+                        + fenceProof
+                        + describeLoss(snapshot, best));
+    }
+
+    /** No replica can take over: the old primary does, if it is back. */
+    private static Verdict withoutCandidate(GroupSnapshot snapshot, Selection selection) {
+        Group group = snapshot.adopted();
+        Phase.Sealing sealing = selection.sealing();
+        List<ReceivedReport> sealed = selection.sealed();
+        ReceivedReport oldPrimary = selection.oldPrimary();
+        if (selection.wantsOtherPrimary()) {
+            return new Block(
+                    "a person wants another primary than " + group.primary() + ", and " + noCandidateReason(sealed));
+        }
+
+        // Where nobody else is left its own history is the newest there is, even if a restart has shortened it.
+        boolean complete = oldPrimary != null;
+        oldPrimary = complete ? oldPrimary : OldPrimaryFenceCheck.sealedReport(snapshot, group.primary());
+        if (oldPrimary != null && !complete && LosslessProof.unsealedMayBeAhead(group, sealed)) {
+            return awaitAllReplicas(snapshot, group.primary());
+        }
+        String lagViolation = oldPrimary == null || group.durability() != Durability.BOUNDED || sealing.acceptDataLoss()
+                ? null
+                : snapshot.lagLimitViolation(oldPrimary);
+        if (lagViolation != null) {
+            return new Block(lagViolation, Remedy.manualRecovery(snapshot));
+        }
+        return oldPrimary != null
+                        && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)
+                        && (sealing.acceptDataLoss() || !LosslessProof.isUnconfirmedAfterLoss(snapshot, oldPrimary))
+                        && LosslessProof.coversAll(snapshot, oldPrimary.received(), sealed)
+                ? select(
+                        snapshot,
+                        oldPrimary,
+                        oldPrimary.received(),
+                        sealed,
+                        "no replica could take over, and it is back")
+                : new Block(
+                        noCandidateReason(sealed) + describeRestores(snapshot, sealed),
+                        Remedy.manualRecovery(snapshot));
+    }
+
+    /**
+     * The position that the candidate must have applied before it opens. Transactions that it can't apply are lost if an operator has
+     * accepted that.
+     */
+    private static Position targetPosition(ReceivedReport candidate, Phase.Sealing sealing) {
+        MemberReport report = candidate.report();
+        return sealing.acceptDataLoss()
+                        && !report.applying()
+                        && !report.eligibility().blockers().isEmpty()
+                ? candidate.applied()
+                : candidate.received();
+    }
+
+    private static Block awaitAllReplicas(GroupSnapshot snapshot, String member) {
+        Group group = snapshot.adopted();
+        return new Block(
+                member
+                        + " was restarted and came back without its history, and whoever followed it would lose what"
+                        + " it has: waiting until all of "
+                        + String.join(
+                                ", ",
+                                group.replicas().stream().map(Member::name).toList())
+                        + " are sealed",
+                Remedy.manualRecovery(snapshot));
+    }
+
+    /** Describes the writes that the old primary had and the candidate lacks, as far as they are known. */
+    private static String describeLoss(GroupSnapshot snapshot, ReceivedReport candidate) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        if (primary == null) {
+            return "";
+        }
+        Position missing = primary.received().minus(candidate.received());
+        return missing.isEmpty() ? "" : "; lost at least " + missing.abbreviated();
+    }
+
+    /** Names the members that were or may have been restored, and the members to start, as the end of a sentence; empty if none was. */
+    static String describeRestores(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        StringBuilder text = new StringBuilder();
+        List<String> absent = new ArrayList<>();
+        for (String member : group.members().keySet()) {
+            ReceivedReport lastReport = snapshot.reportOf(member);
+            if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, member)) {
+                absent.add(member);
+            } else if (LosslessProof.mayBeClone(snapshot, lastReport)) {
+                text.append(
+                        "; " + member + " reports from " + lastReport.report().address() + " and may be a clone");
+            } else if (lastReport.lostAppliedTransactions()) {
+                text.append(
+                        "; " + member + " has less data than it reported before, as after a restore from a snapshot");
+            } else if (member.equals(group.primary())
+                    && LosslessProof.needsReplicasProof(group, lastReport)
+                    && LosslessProof.proofGap(snapshot, sealed) != null) {
+                text.append("; " + member + " was restarted, so its replicas must prove that its data is current");
+            } else if (LosslessProof.mayBeRestored(snapshot, lastReport, sealed)) {
+                text.append("; " + member + " was restarted, and nothing shows yet that its data is current");
+            }
+        }
+        // The advice that follows names this member already.
+        absent.remove(group.history().writerHistory().lastWritable());
+        return text.isEmpty() || absent.isEmpty()
+                ? text.toString()
+                : text + ". Start the server and agent of " + String.join(", ", absent);
+    }
+
+    private static String noCandidateReason(List<ReceivedReport> sealed) {
+        return sealed.isEmpty()
+                ? "no replica is sealed"
+                : "no sealed, electable and reachable replica holds all that the others have";
+    }
+
+    static Fire select(
+            GroupSnapshot snapshot,
+            ReceivedReport candidate,
+            Position targetPosition,
+            List<ReceivedReport> sealed,
+            String proof) {
+        Group group = snapshot.adopted();
+        TreeSet<String> compatible = new TreeSet<>();
+        // The followers of a primary hold nothing that it lacks, unless it has lost something itself; of other
+        // members only the final positions count. A restarted SQL server may have been restored unnoticed.
+        boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
+                && targetPosition.covers(candidate.received())
+                && !(group.positionKind().gtidBased() && LosslessProof.wasRestarted(group, candidate))
+                && (candidate.report().historyComplete()
+                        || candidate.report().eligibility().lostMillis() == 0);
+        if (primaryKeepsAll || group.phase() instanceof Phase.Draining) {
+            group.replicas().forEach(m -> compatible.add(m.name()));
+        } else {
+            sealed.stream()
+                    .filter(r -> targetPosition.covers(group.committedPart(r.received())))
+                    .forEach(r -> compatible.add(r.report().member()));
+        }
+        TreeMap<String, String> evidence = new TreeMap<>(snapshot.evidence());
+        evidence.putAll(snapshot.timestamps().switchDurations());
+        return new Fire(
+                new CandidateSelected(
+                        group.name(),
+                        group.epoch(),
+                        candidate.report().member(),
+                        candidate.report().instance(),
+                        candidate.report().serverId(),
+                        targetPosition.toString(),
+                        compatible,
+                        proof,
+                        evidence,
+                        snapshot.timestampMillis()),
+                candidate.report().member() + " is chosen: " + proof);
+    }
+}

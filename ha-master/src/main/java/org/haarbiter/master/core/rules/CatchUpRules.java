@@ -1,0 +1,132 @@
+package org.haarbiter.master.core.rules;
+
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.PreparationAborted;
+import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
+import org.haarbiter.master.core.state.Trigger;
+
+/** The time before a planned switch, in which the primary writes on. */
+final class CatchUpRules {
+    /** A candidate of a planned switch that lags by no more than this, in ms, catches up within the time for draining. */
+    private static final long MAX_LAG_MILLIS = 1_000;
+
+    /** {@link Rule#PREPARE}. */
+    static Verdict check(GroupSnapshot snapshot) {
+        return snapshot.adopted().phase() instanceof Phase.Preparing preparing
+                ? check(snapshot, preparing)
+                : new Skip("no planned switch is being prepared");
+    }
+
+    private static Verdict check(GroupSnapshot snapshot, Phase.Preparing preparing) {
+        Group group = snapshot.adopted();
+        String failureReason = FailoverInitiator.failureReason(snapshot);
+        if (failureReason != null) {
+            return abort(snapshot, group.primary() + " was lost before: " + failureReason);
+        }
+        String candidate = preparing.candidate();
+        ReceivedReport lastReport = snapshot.reportOf(candidate);
+        if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {
+            return abort(
+                    snapshot,
+                    lastReport == null
+                            ? "nothing is heard of " + candidate
+                            : candidate + " is " + snapshot.describe(candidate, lastReport));
+        }
+        String addressProblem = EligibilityCheck.unconfirmedAddress(snapshot, candidate);
+        if (addressProblem != null) {
+            return abort(snapshot, candidate + " cannot be promoted: " + addressProblem);
+        }
+        String veto = snapshot.timestamps().hookVeto();
+        if (veto != null && !veto.isEmpty()) {
+            return abort(snapshot, veto);
+        }
+        boolean timedOut = snapshot.phaseNanos()
+                >= Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis());
+        MemberReport report = lastReport.report();
+        boolean nearlyCaughtUp = lastReport.isReplicating() && report.lagMillis() <= MAX_LAG_MILLIS;
+        if (!nearlyCaughtUp) {
+            String lagMessage = candidate + " isn't close behind " + group.primary() + ": "
+                    + (lastReport.isReplicating() ? report.lagMillis() + " ms" : "its replication stands still");
+            return timedOut
+                    ? abort(
+                            snapshot,
+                            lagMessage + " after " + snapshot.timeouts().waits().drainTimeoutMillis() + " ms")
+                    : new Block(lagMessage);
+        }
+        String repointedReplica = preparing.repointedReplica();
+        boolean repointed =
+                repointedReplica == null || replicatesFrom(snapshot, repointedReplica, group.member(candidate));
+        if (!repointed && !timedOut) {
+            return new Block(repointedReplica + " goes over to " + candidate);
+        }
+        if (repointedReplica != null && repointed && !hasCaughtUp(snapshot, repointedReplica) && !timedOut) {
+            return new Block(repointedReplica + " follows " + candidate
+                    + ", and hasn't received through it yet all that " + group.primary() + " had when it went over");
+        }
+        int hookMillis = snapshot.timeouts().hooks().switchoverMillis();
+        if (hookMillis > 0 && veto == null) {
+            return snapshot.phaseNanos() < Timeouts.nanos(hookMillis)
+                    ? new Block("the hook that runs before the switch hasn't ended yet")
+                    : abort(snapshot, "the hook that runs before the switch hasn't ended within " + hookMillis + " ms");
+        }
+        String evidence = candidate + " is close behind"
+                + (repointedReplica == null
+                        ? ""
+                        : repointed
+                                ? ", " + repointedReplica + " follows it"
+                                : ", " + repointedReplica + " doesn't yet");
+        return new Fire(
+                new SwitchStarted(
+                        group.name(),
+                        group.epoch(),
+                        Trigger.MANUAL,
+                        true,
+                        candidate,
+                        repointed ? repointedReplica : null,
+                        false,
+                        0,
+                        snapshot.timeouts().hooks().hasAfterHook(),
+                        preparing.actor(),
+                        preparing.reason(),
+                        Detection.NONE,
+                        snapshot.evidence(),
+                        snapshot.timestampMillis()),
+                group.primary() + " is drained now: " + evidence);
+    }
+
+    private static boolean replicatesFrom(GroupSnapshot snapshot, String replica, Member source) {
+        ReceivedReport lastReport = snapshot.reportOf(replica);
+        return lastReport != null
+                && snapshot.isInState(ServerState.RUNNING, replica)
+                && lastReport.report().receiving()
+                && source.address().equals(lastReport.report().source());
+    }
+
+    /**
+     * True if the replica that went ahead has caught up. Its new source first searches its own log for what to send, which takes seconds
+     * with gigabytes of log. Meanwhile the first write after the switch would wait for its acknowledgement.
+     */
+    private static boolean hasCaughtUp(GroupSnapshot snapshot, String repointedReplica) {
+        ReceivedReport lastReport = snapshot.reportOf(repointedReplica);
+        return lastReport != null
+                && snapshot.agents().history().caughtUpNanos(lastReport.received())
+                        >= lastReport.since().sourceNanos();
+    }
+
+    private static Fire abort(GroupSnapshot snapshot, String cause) {
+        Group group = snapshot.adopted();
+        return new Fire(new PreparationAborted(group.name(), group.epoch(), cause, snapshot.timestampMillis()), cause);
+    }
+}

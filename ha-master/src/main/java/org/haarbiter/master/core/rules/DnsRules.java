@@ -1,0 +1,53 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.Map;
+import java.util.TreeMap;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.DnsEntries;
+import org.haarbiter.master.core.state.DnsEntries.DnsPublished;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.TrafficClass;
+
+/** The rules about the names that the DNS servers show for a group. Stateless. */
+final class DnsRules {
+    private DnsRules() {}
+
+    /** {@link Rule#NAMES_PUBLISHED}. */
+    static Verdict checkPublished(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (snapshot.timestamps().dnsEpoch() != group.epoch() || group.dns().publishedEpoch() >= group.epoch()) {
+            return new Skip(
+                    group.dns().publishedEpoch() >= group.epoch()
+                            ? "every DNS server shows epoch " + group.epoch()
+                            : "DNS still shows epoch " + group.dns().publishedEpoch());
+        }
+        TreeMap<String, String> durations = new TreeMap<>();
+        durations.put("names_micros", Long.toString(snapshot.timestamps().dnsMicros()));
+        return new Fire(
+                new DnsPublished(group.name(), group.epoch(), durations, snapshot.timestampMillis()),
+                "every DNS server shows epoch " + group.epoch());
+    }
+
+    /** {@link Rule#CLASS_GONE}. */
+    static Verdict checkClassRemoved(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        String pendingClass = null;
+        for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
+            if (entry.getValue().target() != TrafficClass.Target.NOBODY) {
+                continue;
+            }
+            if (snapshot.timestamps().removedNames().contains(entry.getKey())) {
+                return new Fire(
+                        new DnsEntries.TrafficClassDeleted(group.name(), entry.getKey(), snapshot.timestampMillis()),
+                        "no DNS server shows '" + entry.getKey() + "' any more");
+            }
+            pendingClass = entry.getKey();
+        }
+        return new Skip(
+                pendingClass == null
+                        ? "no traffic class is to go"
+                        : "the name of the removed class '" + pendingClass + "' isn't known to be gone from the DNS");
+    }
+}

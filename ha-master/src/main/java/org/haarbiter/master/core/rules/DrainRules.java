@@ -1,0 +1,95 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.SwitchAborted;
+import org.haarbiter.master.core.state.Trigger;
+
+/** The rules for a planned switch whose primary no longer takes writes. Stateless. */
+final class DrainRules {
+    private DrainRules() {}
+
+    /** {@link Rule#DRAIN_LOST}. */
+    static Verdict checkPrimaryLost(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Draining)) {
+            return new Skip("no planned switch is under way");
+        }
+        String failureReason = FailoverInitiator.failureReason(snapshot);
+        return failureReason == null
+                ? new Skip(group.primary() + " is there")
+                : FailoverInitiator.start(
+                        snapshot,
+                        Trigger.DRAIN_LOST,
+                        group.primary() + " was lost while drained: " + failureReason,
+                        // The service is down now: whoever is best, not whom a person had wished for.
+                        null);
+    }
+
+    /** {@link Rule#CHOOSE_DRAINED}. */
+    static Verdict selectCandidate(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Draining draining)) {
+            return new Skip("no planned switch is under way");
+        }
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null || !primary.isFenced(group.epoch())) {
+            return new Skip(group.primary() + " isn't drained yet");
+        }
+        List<ReceivedReport> ready = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            ReceivedReport lastReport = snapshot.reports().get(replica.name());
+            if (lastReport != null
+                    && replica.name().equals(draining.candidate())
+                    && lastReport.received().covers(primary.received())) {
+                ready.add(lastReport);
+            }
+        }
+        if (ready.isEmpty()) {
+            return new Skip(draining.candidate() + " doesn't hold everything of " + group.primary() + " yet");
+        }
+        ReceivedReport best = CandidateRanking.best(snapshot, ready);
+        if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
+            // What was acknowledged last may be in the stream only.
+            return snapshot.knowsEndOfStream(best)
+                    ? CandidateSelector.select(
+                            snapshot,
+                            best,
+                            best.received(),
+                            List.of(),
+                            "it opens once it has applied its stream to the end; " + group.primary() + " is drained")
+                    : new Skip(draining.candidate() + " hasn't been told yet how far its stream goes since "
+                            + group.primary() + " was drained");
+        }
+        return CandidateSelector.select(
+                snapshot,
+                best,
+                primary.received(),
+                List.of(),
+                "it holds everything that the drained primary " + group.primary() + " has");
+    }
+
+    /** {@link Rule#ABANDON}. */
+    static Verdict checkAbort(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Draining)) {
+            return new Skip("no planned switch is under way");
+        }
+        if (snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis())) {
+            return new Block("the planned switch has time left");
+        }
+        String cause = "not drained and caught up within "
+                + snapshot.timeouts().waits().drainTimeoutMillis() + " ms";
+        return new Fire(new SwitchAborted(group.name(), group.epoch(), cause, snapshot.timestampMillis()), cause);
+    }
+}

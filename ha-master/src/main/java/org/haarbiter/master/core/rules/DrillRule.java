@@ -1,0 +1,34 @@
+package org.haarbiter.master.core.rules;
+
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
+
+/** A drill that kills the server of a primary. Stateless. */
+final class DrillRule {
+    private DrillRule() {}
+
+    /** {@link Rule#DRILL}. */
+    static Verdict check(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Drilling)) {
+            return new Skip("no server is killed for a drill");
+        }
+        String failureReason = FailoverInitiator.failureReason(snapshot);
+        if (failureReason != null) {
+            return new Skip("the drill has hit " + group.primary() + ": " + failureReason);
+        }
+        // Its permission to write isn't renewed meanwhile, and must not run out.
+        int timeoutMillis = snapshot.timeouts().leaseMillis() / 2;
+        if (snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)) {
+            return new Skip("the agent of " + group.primary() + " is to kill its server");
+        }
+        String cause = "the server of " + group.primary() + " wasn't killed within " + timeoutMillis + " ms";
+        return new Fire(
+                new SwitchEntries.DrillAborted(group.name(), group.epoch(), cause, snapshot.timestampMillis()), cause);
+    }
+}

@@ -1,0 +1,194 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Evacuation;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SiteState;
+import org.jspecify.annotations.Nullable;
+
+/** Planned switches that move primaries away from an evacuated site, and back. */
+public final class EvacuationRules {
+
+    /** An abandoned switch is tried again after this many times the drain limit. The cause of the candidate's lag may pass. */
+    private static final int RETRY_DRAIN_TIMEOUTS = 4;
+
+    /**
+     * The target of a group's move.
+     *
+     * @param target the member that would take over; empty if none can now
+     * @param problem the reason why no member can take over; empty if one can
+     */
+    public record Move(String target, String problem) {}
+
+    private EvacuationRules() {}
+
+    /** True if the group is to leave a site or to return to one, whether or not it can now. */
+    public static boolean isMoveDesired(GroupSnapshot snapshot) {
+        for (Map.Entry<String, SiteState> entry : snapshot.fleet().sites().entrySet()) {
+            Evacuation evacuation = entry.getValue().evacuation();
+            if (evacuation != null
+                    && (mustEvacuate(snapshot, entry.getKey(), evacuation)
+                            || mustFailBack(snapshot, entry.getKey(), evacuation))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean mustEvacuate(GroupSnapshot snapshot, String site, Evacuation evacuation) {
+        return evacuation.stage() == Evacuation.Stage.LEAVING
+                && snapshot.adopted().primaryMember().site().equals(site);
+    }
+
+    private static boolean mustFailBack(GroupSnapshot snapshot, String site, Evacuation evacuation) {
+        return evacuation.stage() == Evacuation.Stage.RETURNING
+                && evacuation.movedGroups().containsKey(snapshot.name())
+                && !snapshot.adopted().primaryMember().site().equals(site);
+    }
+
+    /** The move that an adopted group would make if the site of its primary were evacuated now. */
+    public static Move planEvacuation(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        String site = group.primaryMember().site();
+        String blocker = moveBlocker(snapshot);
+        if (blocker != null) {
+            return new Move("", blocker);
+        }
+        ReceivedReport best = CandidateSelector.bestReplica(
+                snapshot, member -> !member.site().equals(site) && !snapshot.isAvoided(member.site()));
+        return best != null ? new Move(best.report().member(), "") : new Move("", noTargetReason(snapshot, site));
+    }
+
+    /**
+     * The move that a group would make back to a site now: to its former primary there, or to another member there.
+     *
+     * @param formerPrimary the member that was the group's primary in that site
+     */
+    public static Move planFailback(GroupSnapshot snapshot, String site, String formerPrimary) {
+        String blocker = moveBlocker(snapshot);
+        if (blocker != null) {
+            return new Move("", blocker);
+        }
+        ReceivedReport best =
+                CandidateSelector.bestReplica(snapshot, member -> member.name().equals(formerPrimary));
+        if (best == null) {
+            best = CandidateSelector.bestReplica(
+                    snapshot, member -> member.site().equals(site));
+        }
+        return best != null
+                ? new Move(best.report().member(), "")
+                : new Move("", "nobody in " + site + " can take over: " + ineligibleReason(snapshot, formerPrimary));
+    }
+
+    static Verdict checkEvacuate(GroupSnapshot snapshot) {
+        String site = snapshot.adopted().primaryMember().site();
+        SiteState siteState = snapshot.fleet().sites().get(site);
+        Evacuation evacuation = siteState == null ? null : siteState.evacuation();
+        if (evacuation == null || !evacuation.stage().avoidsSite()) {
+            return new Skip("its primary isn't in a site that is evacuated");
+        }
+        return mustEvacuate(snapshot, site, evacuation)
+                ? startSwitchover(
+                        snapshot, evacuation, planEvacuation(snapshot), "site " + site + " is evacuated", "EVACUATE")
+                : new Skip("the evacuation of " + site + " is stopped");
+    }
+
+    static Verdict checkFailback(GroupSnapshot snapshot) {
+        for (Map.Entry<String, SiteState> entry : snapshot.fleet().sites().entrySet()) {
+            Evacuation evacuation = entry.getValue().evacuation();
+            String formerPrimary =
+                    evacuation == null ? null : evacuation.movedGroups().get(snapshot.name());
+            String site = entry.getKey();
+            if (evacuation == null || formerPrimary == null || !mustFailBack(snapshot, site, evacuation)) {
+                continue;
+            }
+            return startSwitchover(
+                    snapshot,
+                    evacuation,
+                    planFailback(snapshot, site, formerPrimary),
+                    "the groups of site " + site + " return",
+                    "RETURN");
+        }
+        return new Skip("it needn't return to a site");
+    }
+
+    private static Verdict startSwitchover(
+            GroupSnapshot snapshot, Evacuation evacuation, Move move, String cause, String rule) {
+        String message = cause + " (" + evacuation.actor() + ": " + evacuation.reason() + ")";
+        if (move.target().isEmpty()) {
+            return new Skip(message + "; but " + move.problem());
+        }
+        long retryNanos = Timeouts.nanos(
+                (long) RETRY_DRAIN_TIMEOUTS * snapshot.timeouts().waits().drainTimeoutMillis());
+        if (snapshot.switches().abortedNanos() != Long.MIN_VALUE
+                && snapshot.nowNanos() - snapshot.switches().abortedNanos() < retryNanos) {
+            return new Skip(message + "; a planned switch was given up a moment ago, the next one is tried "
+                    + retryNanos / 1_000_000_000 + " s after it");
+        }
+        if (!snapshot.switches().inPriorityOrder() || snapshot.switches().inProgress() >= evacuation.parallelism()) {
+            return new Skip(
+                    message + "; it waits for its turn: " + snapshot.switches().inProgress()
+                            + " other groups are being switched, at most " + evacuation.parallelism() + " may be");
+        }
+        return new Fire(SwitchoverInitiator.preparation(snapshot, move.target(), "rule " + rule, message), message);
+    }
+
+    /** Why the group can't be switched over as planned now, wherever to; null where it can. */
+    private static @Nullable String moveBlocker(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return "a switch is under way";
+        }
+        Pause pause = snapshot.pause();
+        if (pause != null) {
+            return "it is paused by " + pause.actor() + ": " + pause.reason();
+        }
+        return SwitchoverInitiator.isPrimaryHealthy(snapshot, group) ? null : group.primary() + " isn't well";
+    }
+
+    private static String noTargetReason(GroupSnapshot snapshot, String site) {
+        List<String> reasons = new ArrayList<>();
+        for (Member member : snapshot.adopted().members().values()) {
+            if (!member.site().equals(site)) {
+                reasons.add(
+                        snapshot.isAvoided(member.site())
+                                ? member.name() + " is in " + member.site() + ", which is evacuated, too"
+                                : ineligibleReason(snapshot, member.name()));
+            }
+        }
+        return reasons.isEmpty()
+                ? "it has no member outside " + site
+                : "nobody outside " + site + " can take over: " + String.join("; ", reasons);
+    }
+
+    /** Why a member can't take over as planned. */
+    private static String ineligibleReason(GroupSnapshot snapshot, String name) {
+        Member member = snapshot.adopted().member(name);
+        ReceivedReport lastReport = snapshot.reportOf(name);
+        if (lastReport == null || !snapshot.isFresh(name)) {
+            return "nothing is heard of " + name;
+        }
+        if (!snapshot.isInState(ServerState.RUNNING, name)) {
+            return name + " is " + lastReport.report().state().name().toLowerCase(java.util.Locale.ROOT);
+        }
+        if (member.status() == MembershipStatus.AWAY) {
+            return name + " is away";
+        }
+        return EligibilityCheck.isElectable(snapshot, member)
+                ? name + " doesn't receive and apply what is written"
+                : name + " isn't electable";
+    }
+}

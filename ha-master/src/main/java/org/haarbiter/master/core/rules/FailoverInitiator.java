@@ -1,0 +1,80 @@
+package org.haarbiter.master.core.rules;
+
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/** Begins switches that no operator has asked for. */
+final class FailoverInitiator {
+    /** Why the group's primary can't be counted on any more; null where it can. */
+    static @Nullable String failureReason(GroupSnapshot snapshot) {
+        String primary = snapshot.adopted().primary();
+        ReceivedReport lastReport = snapshot.reportOf(primary);
+        if (snapshot.isUnreachable(primary)
+                && !snapshot.agents().activeClusters().contains(primary)) {
+            return "nothing heard for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms";
+        }
+        if (lastReport == null) {
+            return null;
+        }
+        if (snapshot.primaryRestarted()) {
+            return "its server was restarted";
+        }
+        return snapshot.primaryExited() || snapshot.isInState(ServerState.HUNG, primary)
+                ? lastReport.report().detail()
+                : null;
+    }
+
+    /** Begins a switch only where it could end well: enough replicas can be sealed, or one can be promoted. */
+    static Verdict startIfReady(GroupSnapshot snapshot, Trigger trigger, String cause) {
+        Readiness readiness = Readiness.of(snapshot);
+        if (!readiness.blockers().isEmpty()) {
+            return new Block(
+                    Problem.withPeriod(cause) + " "
+                            + readiness.blockers().get(0).message(),
+                    readiness.remedy());
+        }
+        Problem cooldown = Readiness.cooldown(snapshot);
+        if (cooldown != null) {
+            return new Block(Problem.withPeriod(cause) + " " + cooldown.message(), Remedy.of(cooldown));
+        }
+        return startOrQueue(snapshot, trigger, cause);
+    }
+
+    static Verdict startOrQueue(GroupSnapshot snapshot, Trigger trigger, String cause) {
+        String queuedReason = snapshot.switches().queuedReason();
+        return queuedReason == null
+                ? start(snapshot, trigger, cause, null)
+                : new Block(cause + "; it waits: " + queuedReason, true, Long.MAX_VALUE);
+    }
+
+    static Fire start(GroupSnapshot snapshot, Trigger trigger, String cause, @Nullable String target) {
+        Group group = snapshot.adopted();
+        return new Fire(
+                new SwitchStarted(
+                        group.name(),
+                        group.epoch(),
+                        trigger,
+                        false,
+                        target,
+                        null,
+                        false,
+                        trigger.isFailover() ? snapshot.nextFailoverCount() : 0,
+                        snapshot.timeouts().hooks().hasAfterHook(),
+                        "rule " + trigger.name(),
+                        cause,
+                        snapshot.timestamps().detection(),
+                        snapshot.evidence(),
+                        snapshot.timestampMillis()),
+                cause);
+    }
+
+    private FailoverInitiator() {}
+}

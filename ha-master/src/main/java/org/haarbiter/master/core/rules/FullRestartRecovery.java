@@ -1,0 +1,322 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.List;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Policy;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses a primary when the old primary was restarted and no member that kept running can take over, as after a power cut.
+ * Restarted servers can't be compared by positions, since Redis begins a new history then. But each agent knows how much the restart
+ * can have cost its server.
+ */
+final class FullRestartRecovery {
+
+    /** Servers that were restarted together come back within so long of each other. */
+    static final long RESTART_WINDOW_NANOS = Timeouts.nanos(10_000);
+
+    /** The verdict on such an outage; null if this isn't one, or nothing is known that would decide it. */
+    static @Nullable Verdict check(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        ReceivedReport oldPrimary = OldPrimaryFenceCheck.sealedReport(snapshot, group.primary());
+        if (!group.positionKind().resyncsAutomatically()
+                || sealing.acceptDataLoss()
+                || oldPrimary == null
+                || oldPrimary.report().historyComplete()
+                || sealed.stream()
+                        .anyMatch(replica -> isElectable(snapshot, replica) && keptRunning(snapshot, replica))) {
+            return null;
+        }
+        boolean allSealed = sealed.size() == group.replicas().size();
+        long lostMillis = oldPrimary.report().eligibility().lostMillis();
+        if (wasRolledBack(oldPrimary, sealed)) {
+            return afterRollback(snapshot, sealing, oldPrimary, sealed);
+        }
+        if (lostMillis >= 0
+                && isWithinLimit(group.policy(), lostMillis)
+                && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)) {
+            if (LosslessProof.awaitsComparison(snapshot, oldPrimary)) {
+                return new Block(
+                        "replicas would be overwritten with the data of " + group.primary()
+                                + CandidateSelector.describeRestores(snapshot, sealed),
+                        Remedy.manualRecovery(snapshot));
+            }
+            return lostMillis == 0 || allSealed || snapshot.phaseNanos() >= RESTART_WINDOW_NANOS
+                    ? CandidateSelector.select(
+                            snapshot,
+                            oldPrimary,
+                            oldPrimary.received(),
+                            sealed,
+                            "it was restarted and " + describeLoss(lostMillis))
+                    : new Block(group.primary() + " was restarted and " + describeLoss(lostMillis)
+                            + ": its replicas have another "
+                            + (RESTART_WINDOW_NANOS - snapshot.phaseNanos()) / 1_000_000
+                            + " ms to come back with more");
+        }
+        if (!allSealed) {
+            return null;
+        }
+        List<ReceivedReport> nonEmpty = sealed.stream()
+                .filter(lastReport -> !lastReport.report().eligibility().empty())
+                .toList();
+        if (oldPrimary.report().eligibility().empty()) {
+            List<ReceivedReport> eligible = nonEmpty.stream()
+                    .filter(lastReport -> isElectable(snapshot, lastReport))
+                    .toList();
+            String memberWithData = nonEmpty.isEmpty() ? memberThatMayHaveData(snapshot) : null;
+            if (memberWithData != null) {
+                return new Block(
+                        "all followers are empty, as " + group.primary() + " is, and " + memberWithData
+                                + " may have data",
+                        Remedy.manualRecovery(snapshot));
+            }
+            if (nonEmpty.isEmpty() && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)) {
+                return CandidateSelector.select(
+                        snapshot,
+                        oldPrimary,
+                        oldPrimary.received(),
+                        sealed,
+                        "all servers of the group were restarted and are empty, so nothing is left to lose");
+            }
+            if (!eligible.isEmpty()) {
+                ReceivedReport best = CandidateRanking.best(snapshot, withLeastLoss(snapshot, eligible));
+                if (!CandidateFilter.isEligible(snapshot, best, sealing)) {
+                    return null;
+                }
+                List<ReceivedReport> newest = withLeastLoss(snapshot, nonEmpty);
+                if (newest.stream().noneMatch(eligible::contains)) {
+                    String name = newest.get(0).report().member();
+                    return new Block(
+                            name + " has newer data than " + best.report().member() + ", and isn't promoted by itself: "
+                                    + EligibilityCheck.ineligibleReason(snapshot, group.member(name)),
+                            Remedy.manualRecovery(snapshot));
+                }
+                ReceivedReport survivor = survivorPossiblyAhead(snapshot, best, eligible);
+                if (survivor != null) {
+                    return new Block(
+                            group.primary() + " came back empty, and it isn't known whether "
+                                    + best.report().member() + ", which was restarted, has all that "
+                                    + survivor.report().member() + " has",
+                            Remedy.manualRecovery(snapshot));
+                }
+                ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
+                if (ahead != null) {
+                    return new Block(
+                            group.primary() + " came back empty, "
+                                    + best.report().member()
+                                    + " is beyond the lag limit, and "
+                                    + ahead.report().member()
+                                    + " has a higher replication offset",
+                            Remedy.run(
+                                    "To accept data loss",
+                                    "promote " + group.name() + " "
+                                            + ahead.report().member() + " --accept-data-loss"));
+                }
+                return CandidateSelector.select(
+                        snapshot,
+                        best,
+                        best.received(),
+                        sealed,
+                        group.primary() + " came back empty, and of what the restarts have left "
+                                + best.report().member() + " has the newest; it "
+                                + describeLoss(best.report().eligibility().lostMillis()));
+            }
+        }
+        return lostMillis > 0
+                ? new Block(
+                        group.primary() + " was restarted and " + describeLoss(lostMillis) + " (the limit is "
+                                + group.policy().maxLagMillis() + " ms)",
+                        Remedy.run(
+                                "To accept data loss",
+                                "promote " + group.name() + " " + group.primary() + " --accept-data-loss"))
+                : null;
+    }
+
+    /** True if the restarted primary has less than its append-only file should have kept, so that its own estimate of the loss is wrong. */
+    private static boolean wasRolledBack(ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
+        return (oldPrimary.lostAppliedTransactions()
+                        && (oldPrimary.hasPriorPosition()
+                                || oldPrimary.report().eligibility().lostMillis() >= 0))
+                || isBehindAnother(oldPrimary, sealed);
+    }
+
+    /**
+     * True if another member got further than this restarted one. Members of unrelated histories count only if no other is related: then it
+     * is not known which side is outdated.
+     */
+    private static boolean isBehindAnother(ReceivedReport member, List<ReceivedReport> all) {
+        if (!member.hasPriorPosition()) {
+            return false;
+        }
+        List<Position> others = all.stream()
+                .filter(other -> !other.report().member().equals(member.report().member()))
+                .map(ReceivedReport::comparablePosition)
+                .filter(position -> position.transactions() > 1)
+                .toList();
+        List<Position> related = others.stream()
+                .filter(position -> LosslessProof.shareHistory(member.comparablePosition(), position))
+                .toList();
+        return (related.isEmpty() ? others : related).stream().anyMatch(member::isBehind);
+    }
+
+    /** Chooses a replica that has what a restored primary had before, once all replicas can be compared. */
+    private static Verdict afterRollback(
+            GroupSnapshot snapshot, Phase.Sealing sealing, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        String message = group.primary() + " came back with older data, as after a restore from a snapshot";
+        if (sealed.size() < group.replicas().size()) {
+            return new Block(message + ": waiting until all its replicas are sealed", Remedy.manualRecovery(snapshot));
+        }
+        HighWaterMarks.Mark mark = oldPrimary.missedMark();
+        boolean bounded = group.durability() == Durability.BOUNDED;
+        Position needed = mark != null && bounded ? mark.received() : oldPrimary.comparablePosition();
+        List<ReceivedReport> upToDate = sealed.stream()
+                .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
+                        && !lastReport.report().eligibility().empty()
+                        && !lastReport.lostAppliedTransactions()
+                        && !lastReport.isBehind(needed)
+                        && (oldPrimary.report().eligibility().prior().rolledBack()
+                                || lastReport.comparablePosition().covers(oldPrimary.comparablePosition()))
+                        && (!bounded || isWithinLimit(group.policy(), lostMillis(lastReport)))
+                        && sealed.stream()
+                                .allMatch(other -> other.comparablePosition().transactions() <= 1
+                                        || !lastReport.isBehind(other.comparablePosition())))
+                .toList();
+        if (upToDate.isEmpty()) {
+            return new Block(
+                    message + ", and no eligible replica is known to have the newest data",
+                    Remedy.manualRecovery(snapshot));
+        }
+        ReceivedReport best = CandidateRanking.best(snapshot, withLeastLoss(snapshot, upToDate));
+        return CandidateSelector.select(
+                snapshot,
+                best,
+                best.received(),
+                sealed,
+                message + ", and " + best.report().member() + " has the newest");
+    }
+
+    /** A member, following or not, that may have what the others lack, or one that was removed and has data; null where there is none. */
+    private static @Nullable String memberThatMayHaveData(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        for (String member : group.members().keySet()) {
+            ReceivedReport lastReport = OldPrimaryFenceCheck.sealedReport(snapshot, member);
+            if (lastReport == null || !lastReport.report().eligibility().empty()) {
+                return member;
+            }
+        }
+        for (String removed : group.history().membership().removed()) {
+            ReceivedReport lastReport = snapshot.reportOf(removed);
+            boolean mayReturn = lastReport == null && snapshot.phaseNanos() < RESTART_WINDOW_NANOS;
+            if (mayReturn
+                    || (lastReport != null && !lastReport.report().eligibility().empty())) {
+                return removed + ", which was removed,";
+            }
+        }
+        return null;
+    }
+
+    /**
+     * A follower that ran on and may hold more than a restarted one, if losses are bounded; otherwise null. A restart that cost nothing
+     * says nothing of how far behind the server was.
+     */
+    private static @Nullable ReceivedReport survivorPossiblyAhead(
+            GroupSnapshot snapshot, ReceivedReport restarted, List<ReceivedReport> eligible) {
+        if (snapshot.adopted().durability() != Durability.BOUNDED
+                || restarted.report().eligibility().lostMillis() < 0) {
+            return null;
+        }
+        return eligible.stream()
+                .filter(other -> other.report().historyComplete()
+                        && other.report().eligibility().lostMillis() < 0)
+                .filter(other -> !restarted.received().covers(other.received()))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /**
+     * A replica with a higher offset than a candidate that kept running beyond the lag limit; otherwise null. Such a candidate lost
+     * nothing in a restart, but may have been disconnected for any length of time. Offsets are compared as numbers, because a full
+     * resync hides which earlier replication IDs a history continues.
+     */
+    private static @Nullable ReceivedReport aheadOfLaggingCandidate(
+            GroupSnapshot snapshot, ReceivedReport candidate, List<ReceivedReport> replicas) {
+        if (!candidate.report().historyComplete() || keptRunning(snapshot, candidate)) {
+            return null;
+        }
+        return replicas.stream()
+                .filter(other ->
+                        other.received().transactions() > candidate.received().transactions())
+                .findFirst()
+                .orElse(null);
+    }
+
+    private static boolean isElectable(GroupSnapshot snapshot, ReceivedReport replica) {
+        return EligibilityCheck.isElectable(
+                snapshot, snapshot.adopted().member(replica.report().member()));
+    }
+
+    /** True if the candidate holds all that it ever acknowledged, and lacks no more than the policy allows. */
+    private static boolean keptRunning(GroupSnapshot snapshot, ReceivedReport candidate) {
+        return candidate.report().historyComplete()
+                && (snapshot.adopted().durability() != Durability.BOUNDED
+                        || snapshot.lagLimitViolation(candidate) == null);
+    }
+
+    private static boolean isWithinLimit(Policy policy, long lostMillis) {
+        return lostMillis == 0
+                || policy.durability() == Durability.AVAILABLE
+                || (policy.maxLagTransactions() == 0 && lostMillis <= policy.maxLagMillis());
+    }
+
+    private static String describeLoss(long lostMillis) {
+        return lostMillis == 0
+                ? "has kept everything"
+                : lostMillis < 0
+                        ? "may lack the newest writes"
+                        : "may lack what was written in the last " + lostMillis + " ms before";
+    }
+
+    /** The members that lack the least, according to their agents and the other members' positions; never empty. */
+    static List<ReceivedReport> withLeastLoss(GroupSnapshot snapshot, List<ReceivedReport> eligible) {
+        // A restored member's estimate of its loss is worth nothing.
+        List<ReceivedReport> upToDate = eligible.stream()
+                .filter(lastReport -> !wasRolledBack(lastReport, eligible))
+                .toList();
+        List<ReceivedReport> intact = eligible.stream()
+                .filter(lastReport -> !lastReport.lostAppliedTransactions())
+                .toList();
+        List<ReceivedReport> pool = !upToDate.isEmpty() ? upToDate : !intact.isEmpty() ? intact : eligible;
+        long minLoss =
+                pool.stream().mapToLong(FullRestartRecovery::lostMillis).min().orElseThrow();
+        List<ReceivedReport> tied = pool.stream()
+                .filter(lastReport -> lostMillis(lastReport) == minLoss)
+                .toList();
+        // Of those of whom nobody knows, one that is still of the group's history has run on; the newest part of it
+        // first.
+        List<ReceivedReport> onCurrentHistory = LosslessProof.onCurrentHistory(snapshot, tied);
+        Position newest = snapshot.agents().history().newest();
+        List<ReceivedReport> latest = newest == null
+                ? List.of()
+                : onCurrentHistory.stream()
+                        .filter(lastReport -> LosslessProof.shareHistory(newest, lastReport.received()))
+                        .toList();
+        return latest.isEmpty() ? onCurrentHistory : latest;
+    }
+
+    private static long lostMillis(ReceivedReport lastReport) {
+        long lossMillis = lastReport.report().historyComplete()
+                ? 0
+                : lastReport.report().eligibility().lostMillis();
+        return lossMillis < 0 ? Long.MAX_VALUE : lossMillis;
+    }
+}

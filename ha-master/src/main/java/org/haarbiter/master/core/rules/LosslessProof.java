@@ -1,0 +1,328 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the members that hold every write which must not be lost, and says where that can't be proved. */
+final class LosslessProof {
+    private LosslessProof() {}
+
+    /** Why it can't be proved that every acknowledged write is known; null where it is proved. */
+    static @Nullable String proofGap(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        if (group.requiredAcks() < 1) {
+            return "it isn't known that commits waited for acknowledgements";
+        }
+        long complete = countComplete(snapshot, sealed);
+        if (complete < group.requiredSeals()) {
+            return complete + " of the " + group.requiredSeals()
+                    + " followers that are needed are sealed with a whole history";
+        }
+        String ahead = outOfSyncAndAhead(snapshot, sealed);
+        return ahead != null
+                ? ahead + " is out of sync, but may have acknowledged writes that no sealed replica has"
+                : UnmanagedAcksRule.proofGap(snapshot);
+    }
+
+    /**
+     * A member that does not count as a replica, yet has more of the primary's own writes than every sealed replica; null if there is
+     * none. It may have replicated under an outdated goal, for too short a time to be noticed by {@link UnmanagedAcksRule}.
+     */
+    private static @Nullable String outOfSyncAndAhead(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        if (!group.history().writerHistory().isKnown()) {
+            return null;
+        }
+        for (Member member : group.members().values()) {
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (lastReport == null || member.status() != MembershipStatus.AWAY || member.donor() != null) {
+                continue;
+            }
+            Position writes = group.acknowledgedPart(lastReport.received());
+            if (!group.floorPosition().covers(writes)
+                    && sealed.stream().noneMatch(replica -> replica.received().covers(writes))) {
+                return member.name();
+            }
+        }
+        return null;
+    }
+
+    static long countComplete(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        return sealed.stream()
+                .filter(r ->
+                        r.report().historyComplete() && !mayBeRestored(snapshot, r, sealed) && !mayBeClone(snapshot, r))
+                .count();
+    }
+
+    /**
+     * True if nothing but the member's own report says that its restart was not a restore. That is harmless if it, or a sealed replica, has
+     * everything that the primary was last known to have.
+     */
+    static boolean mayBeRestored(GroupSnapshot snapshot, ReceivedReport lastReport, List<ReceivedReport> sealed) {
+        if (!lastReport.unverified()) {
+            return false;
+        }
+        Position lastPosition = lastPrimaryPosition(snapshot);
+        return lastPosition == null
+                || (lastReport.isBehind(lastPosition)
+                        && sealed.stream().noneMatch(other -> other.received().covers(lastPosition)));
+    }
+
+    /**
+     * True if a newly started server reports from another address than the member's. The original may still be running out of the masters'
+     * reach, so sealing or fencing this server proves nothing.
+     */
+    static boolean mayBeClone(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        Member member = snapshot.adopted().members().get(lastReport.report().member());
+        return member != null
+                && lastReport.report().data().unconfirmedStart()
+                && !lastReport.report().address().equals(member.address());
+    }
+
+    private static @Nullable Position lastPrimaryPosition(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        Position lastPosition = primary == null
+                        || wasRestarted(group, primary)
+                        || primary.received().isEmpty()
+                        || primary.missedMark() != null
+                ? snapshot.agents().history().newest()
+                : primary.received();
+        return lastPosition == null ? null : group.committedPart(lastPosition);
+    }
+
+    /**
+     * True if a member that may have been restored must wait for the other replicas to be compared with. After {@link
+     * FullRestartRecovery#RESTART_WINDOW_NANOS} one other member is enough. This is for groups whose commits do not wait for replicas.
+     */
+    static boolean awaitsComparison(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        if (!mayBeRestored(snapshot, lastReport, List.of())) {
+            return false;
+        }
+        Group group = snapshot.adopted();
+        List<String> returned = group.members().keySet().stream()
+                .filter(member -> !member.equals(lastReport.report().member())
+                        && OldPrimaryFenceCheck.sealedReport(snapshot, member) != null)
+                .toList();
+        boolean allReplicas = group.replicas().stream()
+                .map(Member::name)
+                .allMatch(name -> name.equals(lastReport.report().member()) || returned.contains(name));
+        return !allReplicas && (returned.isEmpty() || snapshot.phaseNanos() < FullRestartRecovery.RESTART_WINDOW_NANOS);
+    }
+
+    /**
+     * True if the primary's own report proves that it has every write that it acknowledged. A restarted server may have been restored from
+     * a snapshot, which neither its agent nor a restarted master can detect. So if commits waited for replicas, these must prove it.
+     */
+    private static boolean trustsOwnHistory(GroupSnapshot snapshot, ReceivedReport primary) {
+        boolean needsOthers = needsReplicasProof(snapshot.adopted(), primary) || awaitsComparison(snapshot, primary);
+        return primary.report().historyComplete() && !needsOthers && !mayBeClone(snapshot, primary);
+    }
+
+    static boolean needsReplicasProof(Group group, ReceivedReport primary) {
+        return group.isLosslessByAcks() && group.commitsWait() && wasRestarted(group, primary);
+    }
+
+    static boolean wasRestarted(Group group, ReceivedReport primary) {
+        return !primary.report().instance().equals(group.primaryInstance());
+    }
+
+    /** True if the member has or may have lost transactions that it had applied, and a member that may still have them has not reported. */
+    static boolean isUnconfirmedAfterLoss(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        if (awaitsComparison(snapshot, lastReport)) {
+            return true;
+        }
+        return lastReport.lostAppliedTransactions()
+                && !snapshot.adopted().members().keySet().stream().allMatch(member -> {
+                    ReceivedReport other = OldPrimaryFenceCheck.sealedReport(snapshot, member);
+                    return other != null && coversAll(snapshot, lastReport.received(), List.of(other));
+                });
+    }
+
+    /** True if the position has the acknowledged writes that members were seen to apply and have lost since. */
+    private static boolean coversLostWrites(Group group, Position position, List<ReceivedReport> all) {
+        for (ReceivedReport lastReport : all) {
+            String name = lastReport.report().member();
+            HighWaterMarks.Mark mark = lastReport.missedMark();
+            // Crash recovery may remove a primary's commits that waited in vain. The replicas' marks have the others.
+            boolean relevant = name.equals(group.primary())
+                    ? !group.commitsWait()
+                    : group.member(name).status() == MembershipStatus.FOLLOWING;
+            if (mark != null && relevant && !position.covers(group.acknowledgedPart(mark.applied()))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * The old primary, if it is back, fenced, and may be the candidate: it holds all that the sealed followers have. A restart may have
+     * cost it writes that it had acknowledged. Then enough followers must be sealed, since one of them acknowledged each write too.
+     */
+    static @Nullable ReceivedReport eligibleOldPrimary(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        return primary != null
+                        && primary.isFenced(group.epoch())
+                        && (trustsOwnHistory(snapshot, primary)
+                                || (group.isLosslessByAcks() && proofGap(snapshot, sealed) == null))
+                        && coversAll(snapshot, primary.received(), sealed)
+                        && primary.received().covers(group.floorPosition())
+                ? primary
+                : null;
+    }
+
+    /**
+     * A member that was away but may become the primary, since the abandoned candidate has written nothing that the member lacks. The
+     * member that took writes last is preferred. Null if there is none. For the primary itself see {@link #eligibleOldPrimary}.
+     */
+    static @Nullable ReceivedReport returnedMember(
+            GroupSnapshot snapshot, List<ReceivedReport> sealed, Phase.Sealing sealing) {
+        Group group = snapshot.adopted();
+        ReceivedReport lastCandidate = snapshot.reportOf(group.primary());
+        // Whatever a restart took from a MySQL or MariaDB server, its position shows whether it has all that is needed.
+        boolean positionsConclusive = group.positionKind().gtidBased();
+        List<ReceivedReport> complete = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (lastReport == null
+                    || member.name().equals(group.primary())
+                    || member.status() == MembershipStatus.FOLLOWING
+                    || lastReport.report().rebuilding()
+                    || !lastReport.isFenced(group.epoch())
+                    || lastReport.report().sealedEpoch() != group.epoch()
+                    || !(lastReport.report().historyComplete() || positionsConclusive)
+                    || !CandidateFilter.isEligibleAgain(snapshot, lastReport, sealing)
+                    || !coversAll(snapshot, lastReport.received(), sealed)
+                    || !lastReport.received().covers(group.floorPosition())) {
+                continue;
+            }
+            boolean lastWriter =
+                    member.name().equals(group.history().writerHistory().lastWritable());
+            // The candidate may have opened unheard: what it wrote then is in its own history, or some follower has
+            // it.
+            boolean coversCandidate = lastCandidate != null
+                    && lastCandidate.isFenced(group.epoch())
+                    && trustsOwnHistory(snapshot, lastCandidate)
+                    && lastReport.received().covers(group.committedPart(lastCandidate.received()));
+            if (coversCandidate || (lastWriter && group.isLosslessByAcks() && proofGap(snapshot, sealed) == null)) {
+                if (lastWriter) {
+                    return lastReport;
+                }
+                complete.add(lastReport);
+            }
+        }
+        return complete.isEmpty() ? null : CandidateRanking.best(snapshot, complete);
+    }
+
+    /**
+     * The member that holds all that any member has, and all known promised writes, once every member is back and cut off. If it can't
+     * be proved that every acknowledged write is known, an operator couldn't choose better. Null if there is no such member. A member
+     * whose rebuild an operator has ordered doesn't count: its data was given up with that order.
+     */
+    static @Nullable ReceivedReport mostAdvancedOfAll(GroupSnapshot snapshot, Phase.Sealing sealing) {
+        Group group = snapshot.adopted();
+        if (group.positionKind().resyncsAutomatically()) {
+            return null;
+        }
+        List<ReceivedReport> all = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            if (member.donor() != null) {
+                continue;
+            }
+            ReceivedReport lastReport = OldPrimaryFenceCheck.sealedReport(snapshot, member.name());
+            if (lastReport == null || lastReport.report().eligibility().empty()) {
+                return null;
+            }
+            if (mayBeClone(snapshot, lastReport)) {
+                return null;
+            }
+            all.add(lastReport);
+        }
+        List<ReceivedReport> covering = covering(snapshot, all, all);
+        List<ReceivedReport> newest = (covering.isEmpty() ? withAllAcknowledgedWrites(snapshot, all) : covering)
+                .stream()
+                        .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
+                                && coversLostWrites(group, lastReport.received(), all)
+                                && lastReport.received().covers(group.floorPosition()))
+                        .toList();
+        return newest.isEmpty() ? null : CandidateRanking.best(snapshot, newest);
+    }
+
+    /**
+     * The replicas, and other members without errant transactions, that hold every write that can have been acknowledged, for histories that have parted. An old primary may hold
+     * unacknowledged commits, beside what its successor wrote.
+     */
+    private static List<ReceivedReport> withAllAcknowledgedWrites(GroupSnapshot snapshot, List<ReceivedReport> all) {
+        Group group = snapshot.adopted();
+        return all.stream()
+                .filter(lastReport -> group.member(lastReport.report().member()).status() == MembershipStatus.FOLLOWING
+                        || group.acknowledgedPart(lastReport.received()).covers(lastReport.received()))
+                .filter(lastReport -> all.stream()
+                        .allMatch(other -> lastReport.received().covers(group.acknowledgedPart(other.received()))))
+                .toList();
+    }
+
+    /** True if unreachable followers may hold data that a restart took from a reachable follower, which would then overwrite them. */
+    static boolean unsealedMayBeAhead(Group group, List<ReceivedReport> sealed) {
+        return group.positionKind().resyncsAutomatically()
+                && sealed.size() < group.replicas().size();
+    }
+
+    /** The sealed members that hold all that the others hold. */
+    static List<ReceivedReport> mostAdvanced(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        if (!snapshot.adopted().positionKind().resyncsAutomatically()) {
+            return covering(snapshot, sealed, sealed);
+        }
+        List<ReceivedReport> complete = sealed.stream()
+                .filter(lastReport -> lastReport.report().historyComplete())
+                .toList();
+        List<ReceivedReport> onCurrentHistory = onCurrentHistory(snapshot, sealed);
+        List<ReceivedReport> newest = covering(snapshot, onCurrentHistory, onCurrentHistory).stream()
+                .filter(lastReport ->
+                        lastReport.report().historyComplete() || coversAll(snapshot, lastReport.received(), sealed))
+                .toList();
+        return newest.isEmpty() ? covering(snapshot, complete, complete) : newest;
+    }
+
+    private static List<ReceivedReport> covering(
+            GroupSnapshot snapshot, List<ReceivedReport> candidates, List<ReceivedReport> others) {
+        return candidates.stream()
+                .filter(lastReport -> coversAll(snapshot, lastReport.received(), others))
+                .toList();
+    }
+
+    /**
+     * The sealed members that share the present history. A Redis server that was restarted, or was away while two histories began,
+     * doesn't know that it is part of the present history. It can't be compared with the servers that do.
+     */
+    static List<ReceivedReport> onCurrentHistory(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        Position floor = group.floorPosition();
+        Position newest = snapshot.agents().history().newest();
+        List<ReceivedReport> onCurrentHistory = sealed.stream()
+                .filter(r ->
+                        shareHistory(floor, r.received()) || (newest != null && shareHistory(newest, r.received())))
+                .toList();
+        return onCurrentHistory.isEmpty() ? sealed : onCurrentHistory;
+    }
+
+    static boolean shareHistory(Position position, Position other) {
+        return position.minus(other).transactions() < position.transactions();
+    }
+
+    /** True if the position holds every write of the other members that can have been promised to clients. */
+    static boolean coversAll(GroupSnapshot snapshot, Position position, List<ReceivedReport> others) {
+        return others.stream()
+                .allMatch(other -> position.covers(snapshot.adopted().committedPart(other.received())));
+    }
+}

@@ -1,0 +1,399 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.List;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries.MemberJoined;
+import org.haarbiter.master.core.state.MemberEntries.MemberOutOfSync;
+import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.jspecify.annotations.Nullable;
+
+/** The rules that decide which members count as followers. */
+final class MembershipRules {
+
+    static Verdict checkOutOfSync(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        String unprovenMember = null;
+        for (Member replica : group.replicas()) {
+            ReceivedReport deadReport = snapshot.reportOf(replica.name());
+            // Said after it had heard of this leader: an earlier one may have let its next process follow already.
+            if (deadReport == null
+                    || !snapshot.isInState(ServerState.DEAD, replica.name())
+                    || !snapshot.reportedInCurrentTerm(deadReport)
+                    || LosslessProof.mayBeClone(snapshot, deadReport)) {
+                continue;
+            }
+            // Others that have ended hold nothing more than those that are left.
+            List<Member> others = group.replicas().stream()
+                    .filter(m -> !snapshot.isInState(ServerState.DEAD, m.name()))
+                    .toList();
+            // Compared with a look at the primary after the death, when the dead one's connection was gone and
+            // its last acknowledgements had come: what it acknowledged is part of that.
+            boolean covered = primary != null
+                    && snapshot.probedAfter(deadReport.since().stateNanos(), primary)
+                    && (group.durability() != Durability.LOSSLESS
+                            || primary.report().syncReplicas() <= others.size())
+                    && snapshot.isInState(ServerState.RUNNING, group.primary())
+                    && primary.report().writableEpoch() == group.epoch()
+                    && !others.isEmpty()
+                    && others.stream().allMatch(m -> {
+                        ReceivedReport lastReport = snapshot.reportOf(m.name());
+                        return lastReport != null
+                                && snapshot.isInState(ServerState.RUNNING, m.name())
+                                && snapshot.probedAfter(deadReport.since().stateNanos(), lastReport)
+                                && lastReport.report().receiving()
+                                && lastReport.received().covers(primary.received());
+                    });
+            if (covered) {
+                return new Fire(
+                        new MemberOutOfSync(
+                                group.name(),
+                                group.epoch(),
+                                replica.name(),
+                                deadReport.report().detail(),
+                                snapshot.timestampMillis()),
+                        replica.name() + " has ended, and the others hold everything");
+            }
+            unprovenMember = replica.name();
+        }
+        Fire missingPurged = checkMissingPurged(snapshot);
+        if (missingPurged != null) {
+            return missingPurged;
+        }
+        Fire outOfService = checkOutOfService(snapshot);
+        if (outOfService != null) {
+            return outOfService;
+        }
+        if (unprovenMember != null) {
+            return new Skip(unprovenMember + " has ended, and it isn't proved yet that the others hold everything");
+        }
+        return new Skip(group.replicas().stream()
+                .map(Member::name)
+                .filter(group::isOutOfService)
+                .findFirst()
+                .map(name -> name + " is to be out of service, and it isn't known yet that it is cut off and the others"
+                        + " hold everything")
+                .orElse("no follower has ended"));
+    }
+
+    /**
+     * Marks a follower as away if it doesn't receive, and lacks what the primary purged before the follower was probed. Such a follower
+     * can't attach any more, so its position and its acknowledgements are final. It must be rebuilt, and a member that counts as a
+     * follower is never rebuilt.
+     */
+    private static @Nullable Fire checkMissingPurged(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null
+                || !snapshot.isInState(ServerState.RUNNING, group.primary())
+                || !snapshot.reportedInCurrentTerm(primary)
+                || primary.report().writableEpoch() != group.epoch()) {
+            return null;
+        }
+        for (Member replica : group.replicas()) {
+            String name = replica.name();
+            ReceivedReport lastReport = snapshot.reportOf(name);
+            if (lastReport == null
+                    || !snapshot.isInState(ServerState.RUNNING, name)
+                    || lastReport.report().receiving()
+                    || !lastReport.missesPurgedFrom(primary)
+                    || !snapshot.probedAfter(primary.since().purgedNanos(), lastReport)
+                    || !primary.received().covers(lastReport.received())) {
+                continue;
+            }
+            // Where nobody else follows, the primary alone has everything with and without it.
+            boolean onlyReplica =
+                    group.replicas().size() == 1 && primary.report().syncReplicas() <= 0;
+            if (onlyReplica || othersCover(snapshot, name, lastReport)) {
+                String cause = name + " " + group.rebuildRequiredMessage(name);
+                return new Fire(
+                        new MemberOutOfSync(group.name(), group.epoch(), name, cause, snapshot.timestampMillis()),
+                        cause);
+            }
+        }
+        return null;
+    }
+
+    /** True if all other live followers hold what this follower can have acknowledged, and the primary no longer counts it. */
+    private static boolean othersCover(GroupSnapshot snapshot, String name, ReceivedReport lastReport) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        List<Member> others = group.replicas().stream()
+                .filter(m -> !m.name().equals(name) && !snapshot.isInState(ServerState.DEAD, m.name()))
+                .toList();
+        HighWaterMarks.Mark mark = lastReport.missedMark();
+        return primary != null
+                && !LosslessProof.mayBeClone(snapshot, lastReport)
+                // Or a proof would miss it: it isn't gone before the primary says so.
+                && (group.durability() != Durability.LOSSLESS
+                        || primary.report().syncReplicas() <= others.size())
+                && !others.isEmpty()
+                && others.stream().allMatch(m -> {
+                    ReceivedReport memberReport = snapshot.reportOf(m.name());
+                    return memberReport != null
+                            && snapshot.isInState(ServerState.RUNNING, m.name())
+                            && snapshot.reportedInCurrentTerm(memberReport)
+                            && memberReport.report().historyComplete()
+                            && (!lastReport.unverified()
+                                    || memberReport.received().covers(group.committedPart(primary.received())))
+                            && (mark == null || memberReport.received().covers(group.committedPart(mark.received())))
+                            && memberReport.received().covers(group.committedPart(lastReport.received()));
+                });
+    }
+
+    /** Marks a follower as away if it is out of service, alive and cut off. Its position is final, and includes all that it acknowledged. */
+    private static @Nullable Fire checkOutOfService(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        for (Member replica : group.replicas()) {
+            String name = replica.name();
+            ReceivedReport lastReport = snapshot.reportOf(name);
+            if (lastReport == null
+                    || !group.isOutOfService(name)
+                    || !snapshot.isInState(ServerState.RUNNING, name)
+                    // It has obeyed since the order was given: before it may have been sealed for another reason.
+                    || !snapshot.probedAfter(
+                            Math.max(
+                                    snapshot.timestamps().overridesSinceNanos(),
+                                    snapshot.leadership().leaderSinceNanos()),
+                            lastReport)
+                    || lastReport.report().fencedEpoch() != group.epoch()
+                    || lastReport.report().sealedEpoch() != group.epoch()
+                    || lastReport.report().receiving()) {
+                continue;
+            }
+            if (othersCover(snapshot, name, lastReport)) {
+                return new Fire(
+                        new MemberOutOfSync(
+                                group.name(), group.epoch(), name, "it is out of service", snapshot.timestampMillis()),
+                        name + " is out of service and cut off, and the others hold everything");
+            }
+        }
+        return null;
+    }
+
+    static Verdict checkJoin(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null
+                || primary.report().writableEpoch() != group.epoch()
+                || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
+            return new Skip(group.primary() + " isn't known to be open");
+        }
+        // Opening may have taken from it what it had received and couldn't apply.
+        if (!primary.applied().covers(primary.received())
+                && !snapshot.probedAfter(primary.since().writableNanos(), primary)) {
+            return new Skip("it isn't known yet what " + group.primary() + " holds since it opened");
+        }
+        Fire settingsChange = checkElectableChanged(snapshot);
+        if (settingsChange != null) {
+            return settingsChange;
+        }
+        String waitReason = "";
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            MemberReport report = lastReport.report();
+            Member loggedMember = group.members().get(report.member());
+            boolean outside = loggedMember == null || loggedMember.status() == MembershipStatus.AWAY;
+            if (!outside
+                    || report.member().equals(group.primary())
+                    || !snapshot.isInState(ServerState.RUNNING, report.member())
+                    || report.writable()
+                    || report.positionKind() != group.positionKind()) {
+                continue;
+            }
+            if (group.isOutOfService(report.member())) {
+                waitReason = report.member() + " is out of service (hactl unfence " + group.name() + " "
+                        + report.member() + " --reason ... ends it)";
+                continue;
+            }
+            Problem unsupported = report.eligibility().unsupportedMode();
+            if (unsupported != null) {
+                waitReason = report.member() + " cannot be managed: " + unsupported.text();
+                continue;
+            }
+            if (LosslessProof.mayBeClone(snapshot, lastReport)) {
+                waitReason = report.member() + " reports from " + report.address()
+                        + " and may be a clone: stop it, or confirm its new address";
+                continue;
+            }
+            String backoffReason = backoffReason(snapshot, report.member());
+            if (backoffReason != null) {
+                waitReason = backoffReason;
+                continue;
+            }
+            if (report.rebuilding()) {
+                waitReason = report.member() + "'s data isn't whole: "
+                        + report.problems().stream().map(Problem::text).collect(Collectors.joining(" "));
+                continue;
+            }
+            if (loggedMember != null
+                    && loggedMember.donor() != null
+                    && !hasReceivedRebuildGoal(snapshot, loggedMember, lastReport, primary)) {
+                waitReason = report.member() + " is to be rebuilt";
+                continue;
+            }
+            // Nothing was asked of it: what it follows is the primary, or nobody.
+            boolean newMember = loggedMember == null
+                    && !group.history().membership().removed().contains(report.member())
+                    && (report.source() == null
+                            || group.primaryMember().address().equals(report.source()));
+            // Of everybody else the position is final only once it is sealed in this epoch: what an old source
+            // still has may come yet, and so may commits of an old primary that wait for acknowledgements.
+            if (!newMember && (report.fencedEpoch() != group.epoch() || report.sealedEpoch() != group.epoch())) {
+                waitReason = report.member() + " isn't fenced and sealed yet, so what it holds isn't final";
+                continue;
+            }
+            if (!lastReport.errantRelativeTo(primary).isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {
+                waitReason = errantTransactions(lastReport, primary);
+                continue;
+            }
+            if (lastReport.missesPurgedFrom(primary)) {
+                waitReason = report.member() + " " + group.rebuildRequiredMessage(report.member());
+                continue;
+            }
+            // A known member keeps its address, or a stolen agent key could change it by leaving and rejoining.
+            Member member = Member.of(report, MembershipStatus.FOLLOWING)
+                    .withAddress(loggedMember == null ? report.address() : loggedMember.address());
+            return new Fire(
+                    new MemberJoined(
+                            group.name(),
+                            group.epoch(),
+                            member,
+                            "what it holds is part of the primary's history: "
+                                    + lastReport.received().abbreviated()
+                                    + (report.errantTransactions().isEmpty() ? "" : "; " + report.errantTransactions()),
+                            snapshot.timestampMillis()),
+                    report.member() + " joins");
+        }
+        return new Skip(waitReason.isEmpty() ? "nobody waits to join" : waitReason);
+    }
+
+    /** True if the member's agent was told to rebuild the member before it last reported the state of its data. */
+    private static boolean hasReceivedRebuildGoal(
+            GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
+        long goalSentNanos = Math.max(
+                Math.max(
+                        snapshot.timestamps().overridesSinceNanos(),
+                        snapshot.timestamps().phaseSinceNanos()),
+                Math.max(
+                        snapshot.leadership().leaderSinceNanos(),
+                        primary.since().writableNanos()));
+        return GoalPlanner.activeDonor(snapshot.adopted(), member, snapshot.reports()) != null
+                && snapshot.probedAfter(goalSentNanos, lastReport);
+    }
+
+    /** The reason why a member that keeps coming and going has to wait; null if it needn't. */
+    private static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
+        Long rejoinNanos = snapshot.timestamps().nextRejoinNanos().get(name);
+        return rejoinNanos == null || rejoinNanos - snapshot.nowNanos() <= 0
+                ? null
+                : name + " has come and gone too often lately: it may join again in "
+                        + (1 + (rejoinNanos - snapshot.nowNanos()) / 1_000_000_000)
+                        + " s (its agent's log says why it went)";
+    }
+
+    /** Updates whether a follower may be promoted, if an operator has changed the setting since the log recorded it on joining. */
+    private static @Nullable Fire checkElectableChanged(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        for (Member replica : group.replicas()) {
+            String name = replica.name();
+            ReceivedReport lastReport = snapshot.reportOf(name);
+            if (lastReport == null
+                    || !snapshot.isInState(ServerState.RUNNING, name)
+                    || LosslessProof.mayBeClone(snapshot, lastReport)
+                    || lastReport.report().electable() == replica.electable()
+                    || (!replica.electable() && backoffReason(snapshot, name) != null)) {
+                continue;
+            }
+            String cause = "its settings " + (replica.electable() ? "forbid" : "allow") + " its promotion now";
+            return new Fire(
+                    new MemberJoined(
+                            group.name(),
+                            group.epoch(),
+                            new Member(
+                                    name,
+                                    replica.site(),
+                                    replica.address(),
+                                    replica.serverId(),
+                                    !replica.electable(),
+                                    MembershipStatus.FOLLOWING,
+                                    null),
+                            cause,
+                            snapshot.timestampMillis()),
+                    name + ": " + cause);
+        }
+        return null;
+    }
+
+    /**
+     * True if the member's transactions beyond the primary were written on the member while it followed. It had them before it went
+     * away, and was a replica with them.
+     */
+    private static boolean hasOnlyLocalWrites(Group group, ReceivedReport lastReport, ReceivedReport primary) {
+        String name = lastReport.report().member();
+        Position extra = lastReport.received().minus(primary.received());
+        return group.history().writerHistory().isKnown()
+                && group.members().containsKey(name)
+                && !group.history().writerHistory().diverged().contains(name)
+                && lastReport.applied().conflictsWith(primary.applied()).isEmpty()
+                && group.committedPart(extra).isEmpty();
+    }
+
+    static Verdict checkResync(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (!group.positionKind().resyncsAutomatically()
+                || primary == null
+                || primary.report().writableEpoch() != group.epoch()
+                || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
+            return new Skip("nobody takes a copy by itself");
+        }
+        List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
+        for (Member member : group.members().values()) {
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (member.status() == MembershipStatus.AWAY
+                    && !group.isOutOfService(member.name())
+                    && member.donor() == null
+                    && backoffReason(snapshot, member.name()) == null
+                    && lastReport != null
+                    && snapshot.isInState(ServerState.RUNNING, member.name())
+                    && lastReport.report().fencedEpoch() == group.epoch()
+                    && lastReport.report().sealedEpoch() == group.epoch()
+                    && !primary.received().covers(lastReport.received())
+                    && !donors.isEmpty()) {
+                String reason = errantTransactions(lastReport, primary);
+                return new Fire(
+                        new RebuildStarted(
+                                group.name(),
+                                group.epoch(),
+                                member.name(),
+                                null,
+                                donors.get(0).name(),
+                                "rule MEMBER_COPIES",
+                                reason,
+                                snapshot.evidence(),
+                                snapshot.timestampMillis()),
+                        member.name() + " takes a copy: " + reason);
+            }
+        }
+        return new Skip("nobody holds what " + group.primary() + " lacks");
+    }
+
+    static String errantTransactions(ReceivedReport holder, ReceivedReport other) {
+        return holder.report().member() + " holds "
+                + holder.errantRelativeTo(other).abbreviated() + ", which "
+                + other.report().member() + " lacks";
+    }
+}

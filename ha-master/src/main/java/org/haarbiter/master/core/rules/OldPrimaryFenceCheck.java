@@ -1,0 +1,67 @@
+package org.haarbiter.master.core.rules;
+
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Group;
+import org.jspecify.annotations.Nullable;
+
+/** Whether the old primary of a switch can still take writes. Stateless. */
+final class OldPrimaryFenceCheck {
+    private OldPrimaryFenceCheck() {}
+
+    /** Why the old primary may be taking writes, where {@link #fenceProof} isn't sure. */
+    static String whyMayBeWritable(GroupSnapshot snapshot) {
+        String primary = snapshot.adopted().primary();
+        String unleasedWriter = snapshot.neverLeasedReason();
+        if (unleasedWriter != null) {
+            return unleasedWriter;
+        }
+        if (!snapshot.leaseExpired(primary)) {
+            return "its permission ends in " + (snapshot.leaseEndNanos(primary) - snapshot.nowNanos()) / 1_000_000
+                    + " ms";
+        }
+        if (snapshot.mayOutliveLease(primary)) {
+            return "its permission has run out, but nodes of it are at work, and take writes once they have"
+                    + " elected one of them, until the agent beside that one has fenced it (start the agents"
+                    + " of its nodes, or stop the nodes)";
+        }
+        if (!snapshot.fenceDeadlinePassed(primary)) {
+            return "its permission has run out, and its agent has "
+                    + (snapshot.fencedByNanos(primary) - snapshot.nowNanos()) / 1_000_000
+                    + " ms more to close it, since its commits wait for acknowledgements";
+        }
+        return "its peers may have permitted it to go on: one of "
+                + String.join(", ", snapshot.adopted().peers())
+                + " must say that it does so no more";
+    }
+
+    /** Why the old primary can't be taking writes; null where that isn't sure. */
+    static @Nullable String fenceProof(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        String primary = group.primary();
+        ReceivedReport primaryReport = snapshot.reportOf(primary);
+        boolean notClone = primaryReport == null || !LosslessProof.mayBeClone(snapshot, primaryReport);
+        if (notClone && snapshot.primaryExited()) {
+            return "the process of " + primary + " has ended";
+        }
+        if (notClone && primaryReport != null && primaryReport.isFenced(group.epoch())) {
+            return primary + " is fenced";
+        }
+        return snapshot.fencedByLeaseExpiry() ? "the permission of " + primary + " has run out" : null;
+    }
+
+    /** The member's report, if it takes no writes, has no input and isn't half a copy, whatever else it holds. Null if that isn't sure. */
+    static @Nullable ReceivedReport sealedReport(GroupSnapshot snapshot, @Nullable String member) {
+        long epoch = snapshot.adopted().epoch();
+        ReceivedReport lastReport = member == null ? null : snapshot.reportOf(member);
+        if (lastReport == null
+                || !snapshot.isInState(ServerState.RUNNING, lastReport.report().member())) {
+            return null;
+        }
+        MemberReport report = lastReport.report();
+        boolean fencedOrSealed = report.fencedEpoch() == epoch || report.sealedEpoch() == epoch;
+        return fencedOrSealed && !report.writable() && !report.receiving() && !report.rebuilding() ? lastReport : null;
+    }
+}

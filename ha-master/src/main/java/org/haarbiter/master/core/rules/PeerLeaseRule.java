@@ -1,0 +1,48 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.TreeSet;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.PolicyEntries.PeersChanged;
+
+/** The rule that decides which peers must extend the lease of a primary that hears no master. Stateless. */
+final class PeerLeaseRule {
+    private PeerLeaseRule() {}
+
+    /** {@link Rule#PEERS}. */
+    static Verdict check(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null || primary.report().writableEpoch() != group.epoch()) {
+            return new Skip(group.primary() + " isn't known to be open");
+        }
+        TreeSet<String> desiredPeers = new TreeSet<>(group.desiredPeers());
+        // Nobody goes on by a list before the log knows of one, and each list that is given from then on has all of
+        // these.
+        boolean firstList = group.peers().isEmpty()
+                && snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.HOLD
+                && desiredPeers.stream().allMatch(snapshot::acceptsPeerRequests);
+        if (!firstList && snapshot.replicasAttaching()) {
+            return new Skip("replicas attach to " + group.primary() + " first");
+        }
+        // Later one that the primary's agent doesn't have in its list yet would permit nothing and refuse nothing.
+        desiredPeers.removeIf(peer -> !firstList
+                && !group.peers().contains(peer)
+                && !primary.report().peerLeaseStatus().peerNames().contains(peer));
+        if (desiredPeers.isEmpty() || desiredPeers.equals(group.peers())) {
+            return new Skip(
+                    group.peers().isEmpty()
+                            ? "without masters, " + group.primary() + " would be fenced"
+                            : "without masters, " + group.primary() + " goes on while the agents of "
+                                    + String.join(", ", group.peers()) + " permit it");
+        }
+        return new Fire(
+                new PeersChanged(group.name(), group.epoch(), desiredPeers, snapshot.timestampMillis()),
+                "the agent of " + group.primary() + (firstList ? " must ask " : " knows that it must ask ")
+                        + String.join(", ", desiredPeers));
+    }
+}

@@ -1,0 +1,83 @@
+package org.haarbiter.master.core.rules;
+
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.HighWaterMarks;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Trigger;
+
+/** The rules that decide whether a primary is lost although its agent is heard. Stateless. */
+final class PrimaryFailureRules {
+    private PrimaryFailureRules() {}
+
+    /** {@link Rule#PRIMARY_DEAD}. */
+    static Verdict checkDead(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null || !snapshot.isFresh(group.primary()) || !snapshot.primaryExited()) {
+            return new Skip("the process of " + group.primary() + " isn't known to have ended");
+        }
+        return FailoverInitiator.startIfReady(
+                snapshot,
+                Trigger.PRIMARY_DEAD,
+                "the process of " + group.primary() + " has ended: "
+                        + primary.report().detail());
+    }
+
+    /** {@link Rule#PRIMARY_RESTARTED}. */
+    static Verdict checkRestarted(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        return snapshot.primaryRestarted() && snapshot.isInState(ServerState.RUNNING, group.primary())
+                ? FailoverInitiator.startOrQueue(
+                        snapshot, Trigger.PRIMARY_RESTARTED, group.primary() + " was restarted and is fenced")
+                : new Skip(group.primary() + " wasn't restarted");
+    }
+
+    /** {@link Rule#PRIMARY_RESET}. */
+    static Verdict checkReset(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary != null && wasRolledBack(snapshot, primary)) {
+            return FailoverInitiator.startIfReady(
+                    snapshot,
+                    Trigger.PRIMARY_RESET,
+                    group.primary() + " has less data than it reported before, as after a restore from a snapshot");
+        }
+        return primary == null
+                        || !primary.report().rebuilding()
+                        || primary.report().writableEpoch() != group.epoch()
+                ? new Skip("the log of " + group.primary() + " goes on")
+                : FailoverInitiator.startIfReady(
+                        snapshot,
+                        Trigger.PRIMARY_RESET,
+                        "the log of " + group.primary() + " was reset: replicas would skip what it writes");
+    }
+
+    /**
+     * True if the writable primary went back in time without a restart, as in a virtual machine that is reverted with its memory. The probe
+     * must be later than the mark, or a late heartbeat would do. A member that a stream feeds gets the missing writes again.
+     */
+    private static boolean wasRolledBack(GroupSnapshot snapshot, ReceivedReport primary) {
+        HighWaterMarks.Mark mark = primary.missedMark();
+        return mark != null
+                && primary.lostAppliedTransactions()
+                && !snapshot.adopted().positionKind().streamed()
+                && primary.report().writableEpoch() == snapshot.adopted().epoch()
+                && snapshot.probedAfter(mark.arrivedNanos(), primary);
+    }
+
+    /** {@link Rule#PRIMARY_HUNG}. */
+    static Verdict checkHung(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null || !snapshot.isInState(ServerState.HUNG, group.primary())) {
+            return new Skip(group.primary() + " isn't hung");
+        }
+        return FailoverInitiator.startIfReady(
+                snapshot,
+                Trigger.PRIMARY_HUNG,
+                group.primary() + " is hung: " + primary.report().detail());
+    }
+}

@@ -1,0 +1,64 @@
+package org.haarbiter.master.core.rules;
+
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries.SwitchCompleted;
+import org.haarbiter.master.core.state.Trigger;
+
+/** The rules for a candidate that was chosen. Stateless. */
+final class PromotionRules {
+    private PromotionRules() {}
+
+    /** {@link Rule#COMPLETE}. */
+    static Verdict checkComplete(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Promoting)) {
+            return new Skip("nobody is being promoted");
+        }
+        long writableNanos = snapshot.writableSinceNanos();
+        if (writableNanos == Long.MAX_VALUE) {
+            return new Skip(group.primary() + " hasn't opened writes yet");
+        }
+        if (snapshot.nowNanos() < snapshot.firstWritesDeadlineNanos()) {
+            return new Block(
+                    group.primary() + " has opened writes, and its first clients go before the entry of that",
+                    false,
+                    snapshot.firstWritesDeadlineNanos());
+        }
+        long writableAtMillis = snapshot.timestampMillis() - (snapshot.nowNanos() - writableNanos) / 1_000_000;
+        return new Fire(
+                new SwitchCompleted(
+                        group.name(), group.epoch(), snapshot.timestamps().switchDurations(), writableAtMillis),
+                group.primary() + " has opened writes");
+    }
+
+    /** {@link Rule#CANDIDATE_LOST}. */
+    static Verdict checkCandidateLost(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Promoting)) {
+            return new Skip("nobody is being promoted");
+        }
+        String failureReason = FailoverInitiator.failureReason(snapshot);
+        String unleasedWriter = failureReason == null ? null : snapshot.unleasedWriter();
+        if (unleasedWriter != null) {
+            return new Block(unleasedWriter);
+        }
+        if (failureReason != null
+                && snapshot.switches().suspectedPartition() != null
+                && snapshot.isUnreachable(group.primary())) {
+            return new Block("candidate " + group.primary() + " is silent; but "
+                    + snapshot.switches().suspectedPartition());
+        }
+        return failureReason == null
+                ? StalledPromotion.check(snapshot)
+                : FailoverInitiator.start(
+                        snapshot,
+                        Trigger.CANDIDATE_LOST,
+                        "candidate " + group.primary() + " was lost: " + failureReason,
+                        null);
+    }
+}

@@ -1,0 +1,144 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.Locale;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.PolicyEntries.Degraded;
+import org.haarbiter.master.core.state.PolicyEntries.RequiredAcksChanged;
+
+/** The rules for commits that wait for acknowledgements that no replica gives. */
+final class SemiSyncRules {
+    static Verdict check(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        int required = group.requiredAcks();
+        if (primary == null
+                || required == 0
+                || !snapshot.isFresh(group.primary())
+                || primary.report().writableEpoch() != group.epoch()
+                || primary.report().requiredAcks() != required) {
+            return new Skip("commits aren't known to wait");
+        }
+        MemberReport report = primary.report();
+        long timeoutNanos = Timeouts.nanos(snapshot.timeouts().waits().syncReplicaTimeoutMillis());
+        boolean tooFew = report.syncReplicas() < required;
+        long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.since().acksShortfallNanos() : 0;
+        long waitedNanos = Timeouts.nanos(Math.max(0, report.waitingMillis()));
+        if (!tooFew && waitedNanos == 0) {
+            return new Skip(report.syncReplicas() + " replicas acknowledge, " + required + " must");
+        }
+        String evidence = tooFew
+                ? report.syncReplicas() + " replicas acknowledge, " + required + " must, for "
+                        + shortfallNanos / 1_000_000 + " ms"
+                : "a commit has waited " + report.waitingMillis() + " ms for an acknowledgement";
+        // Counted from when it was heard that they wait for so many: what went before was another number's fault.
+        if (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
+                || Math.max(shortfallNanos, waitedNanos) < timeoutNanos) {
+            return new Skip(evidence + "; something is done about it after "
+                    + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms");
+        }
+        // One that is attached and doesn't answer is worth as little as one that is gone.
+        int remaining = Math.max(0, Math.min(report.syncReplicas(), required - 1));
+        if (remaining > 0) {
+            return changeAcks(
+                    snapshot,
+                    remaining,
+                    evidence + "; after a failure " + (group.replicas().size() - remaining + 1) + " of "
+                            + group.replicas().size() + " followers must be reached");
+        }
+        boolean replicasRejected = EligibilityCheck.primaryRejectsReplicas(snapshot);
+        if (replicasRejected) {
+            evidence += "; each replica is there, and " + group.primary() + " refuses the account that it logs in with";
+        }
+        NoSyncReplicaPolicy policy = group.policy().onNoSyncReplica();
+        return policy == NoSyncReplicaPolicy.DEGRADE || (policy == NoSyncReplicaPolicy.WAIT && replicasRejected)
+                ? new Fire(
+                        new Degraded(group.name(), group.epoch(), evidence, snapshot.timestampMillis()),
+                        "commits go on without acknowledgement: " + evidence)
+                : new Skip(evidence + "; writes wait, since on-no-acknowledger is "
+                        + policy.name().toLowerCase(Locale.ROOT));
+    }
+
+    static Fire changeAcks(GroupSnapshot snapshot, int requiredAcks, String evidence) {
+        Group group = snapshot.adopted();
+        return new Fire(
+                new RequiredAcksChanged(
+                        group.name(), group.epoch(), requiredAcks, evidence, snapshot.timestampMillis()),
+                group.positionKind().describeAcks(requiredAcks) + " now: " + evidence);
+    }
+
+    /** {@link Rule#ACKNOWLEDGERS_DRIFTED}. */
+    static Verdict checkDrift(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        return primary != null && group.phase() instanceof Phase.Steady && primary.hasAcksDrift(group)
+                ? changeAcks(
+                        snapshot,
+                        primary.report().requiredAcks(),
+                        "somebody else changed the settings of " + group.primary())
+                : new Skip("commits wait for what the log says");
+    }
+
+    /** {@link Rule#FEWER_ACKNOWLEDGERS}. */
+    static Verdict checkDecrease(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        int desired = group.desiredAcks();
+        return desired < group.requiredAcks()
+                ? changeAcks(
+                        snapshot,
+                        desired,
+                        group.durability() == Durability.LOSSLESS
+                                ? group.replicas().size() + " followers"
+                                : "the group is " + group.policy().describe(group.positionKind()))
+                : new Skip("commits wait for no more acknowledgements than wanted");
+    }
+
+    /** {@link Rule#MORE_ACKNOWLEDGERS}. */
+    static Verdict checkIncrease(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (primary == null
+                || primary.report().writableEpoch() != group.epoch()
+                || primary.report().requiredAcks() <= group.requiredAcks()
+                || group.desiredAcks() <= group.requiredAcks()) {
+            return new Skip(group.positionKind().describeAcks(group.requiredAcks()));
+        }
+        int targetAcks = Math.min(primary.report().requiredAcks(), group.desiredAcks());
+        // Whoever was told to let them wait for fewer may yet do so, until a look follows another answer.
+        if (!snapshot.probedAfter(
+                Math.max(
+                        snapshot.timestamps().acksLoweredNanos() + 1,
+                        snapshot.leadership().leaderSinceNanos()),
+                primary)) {
+            return new Skip("it isn't known yet that " + group.primary() + " has obeyed the newest answer");
+        }
+        // A heartbeat that was under way for long tells of a time since when somebody may have changed it again.
+        if (snapshot.nowNanos() - primary.probedNanos()
+                > Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis())) {
+            return new Skip("what is known of " + group.primary() + " is too old");
+        }
+        // What was committed before may have waited for fewer: as many followers must hold that, too.
+        long caughtUp = !snapshot.probedAfter(primary.since().requiredAcksNanos(), primary)
+                ? 0
+                : snapshot.reachableReplicas().stream()
+                        .map(m -> snapshot.reports().get(m.name()))
+                        .filter(r -> r != null
+                                && r.report().receiving()
+                                && r.received().covers(primary.received()))
+                        .count();
+        if (caughtUp < targetAcks) {
+            return new Skip(caughtUp + " followers are known to hold what was committed before commits waited for "
+                    + targetAcks);
+        }
+        return changeAcks(snapshot, targetAcks, group.primary() + " says so");
+    }
+}

@@ -1,0 +1,201 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.jspecify.annotations.Nullable;
+
+/** Decides when the primary may hand over to a replica without a loss, and begins that switch. */
+public final class SwitchoverInitiator {
+    /**
+     * Judges a planned switch that somebody wants.
+     *
+     * @param targetName the member that takes over; null for the best
+     */
+    public static CommandOutcome validate(
+            GroupSnapshot snapshot, @Nullable String targetName, String actor, String reason) {
+        Group group = snapshot.adopted();
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return rejectInProgress(group);
+        }
+        if (!isPrimaryHealthy(snapshot, group)) {
+            return CommandOutcome.rejected(
+                    group.primary() + " isn't well, so a planned switch can't be made (hactl failover " + group.name()
+                            + " --reason ... replaces it)");
+        }
+        if (targetName == null) {
+            ReceivedReport best = CandidateSelector.bestReplica(snapshot);
+            return best == null
+                    ? CommandOutcome.rejected("no electable follower of group '" + group.name()
+                            + "' is running and receives from " + group.primary() + describeIneligible(snapshot))
+                    : prepare(snapshot, best, actor, reason);
+        }
+        Member member = group.members().get(targetName);
+        if (member == null) {
+            return rejectUnknownMember(group, targetName);
+        }
+        if (targetName.equals(group.primary())) {
+            return CommandOutcome.rejected(targetName + " is the primary of group '" + group.name() + "' already");
+        }
+        ReceivedReport target = snapshot.reportOf(targetName);
+        if (group.isOutOfService(targetName)) {
+            return CommandOutcome.rejected(outOfServiceMessage(group, targetName));
+        }
+        if (member.status() == MembershipStatus.AWAY) {
+            return CommandOutcome.rejected(targetName + " doesn't follow " + group.primary() + " (hactl why "
+                    + group.name() + " says what keeps it away)");
+        }
+        if (target == null || !snapshot.isInState(ServerState.RUNNING, targetName)) {
+            return CommandOutcome.rejected(targetName + " can't be promoted: "
+                    + (target == null ? "nothing is heard of it" : "it is " + snapshot.describe(targetName, target)));
+        }
+        return prepare(snapshot, target, actor, reason);
+    }
+
+    /** Prepares a planned switch. A replica that the primary can spare goes over to the candidate first. */
+    public static CommandOutcome prepare(
+            GroupSnapshot snapshot, ReceivedReport candidate, String actor, String reason) {
+        Group group = snapshot.adopted();
+        String name = candidate.report().member();
+        String addressProblem = EligibilityCheck.unconfirmedAddress(snapshot, name);
+        if (addressProblem != null) {
+            return CommandOutcome.rejected(name + " cannot be promoted: " + addressProblem);
+        }
+        String site = group.member(name).site();
+        if (snapshot.isAvoided(site)
+                && !snapshot.isAvoided(group.primaryMember().site())) {
+            return CommandOutcome.rejected(
+                    name + " is in site " + site + ", which is evacuated: the group would leave it again"
+                            + " (hactl return " + site + " --reason ... ends that)");
+        }
+        String olderReplicas = olderReplicas(snapshot, candidate);
+        if (olderReplicas != null) {
+            return CommandOutcome.rejected(name + " is of release "
+                    + ServerVersion.of(candidate.report().version()) + ", and nobody of an older one could follow it: "
+                    + olderReplicas + " (upgrade another replica first)");
+        }
+        if (!candidate.isReplicating()) {
+            return CommandOutcome.rejected(name + " doesn't receive and apply what " + group.primary()
+                    + " writes: it is " + snapshot.describe(name, candidate));
+        }
+        return CommandOutcome.accepted(
+                preparation(snapshot, name, actor, reason),
+                "planned switch of group '" + group.name() + "' from " + group.primary() + " to " + name + " begins");
+    }
+
+    /** The other replicas, if there are any and all of them run older releases than the candidate; null otherwise. */
+    private static @Nullable String olderReplicas(GroupSnapshot snapshot, ReceivedReport candidate) {
+        ServerVersion version = ServerVersion.of(candidate.report().version());
+        List<String> others = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            ReceivedReport lastReport = snapshot.reportOf(replica.name());
+            if (lastReport == null || lastReport.equals(candidate)) {
+                continue;
+            }
+            if (ServerVersion.of(lastReport.report().version()).compareTo(version) >= 0) {
+                return null;
+            }
+            others.add(replica.name());
+        }
+        return others.isEmpty() ? null : String.join(", ", others);
+    }
+
+    /** The first entry of a planned switch to a member that replicates. */
+    static SwitchEntries.PreparationStarted preparation(
+            GroupSnapshot snapshot, String candidate, String actor, String reason) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        boolean hasSpareReplica = primary != null && primary.report().syncReplicas() > group.requiredAcks();
+        String repointedReplica = !hasSpareReplica
+                ? null
+                : snapshot.reachableReplicas().stream()
+                        .map(Member::name)
+                        .filter(member -> !member.equals(candidate) && !group.isOutOfService(member))
+                        .findFirst()
+                        .orElse(null);
+        return new SwitchEntries.PreparationStarted(
+                group.name(),
+                group.epoch(),
+                candidate,
+                repointedReplica,
+                actor,
+                reason,
+                false,
+                snapshot.timestampMillis());
+    }
+
+    public static boolean isPrimaryHealthy(GroupSnapshot snapshot, Group group) {
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        return primary != null
+                && snapshot.isInState(ServerState.RUNNING, group.primary())
+                && primary.report().writableEpoch() == group.epoch();
+    }
+
+    public static CommandOutcome rejectInProgress(Group group) {
+        return CommandOutcome.rejected("a switch of group '" + group.name() + "' is under way (hactl why "
+                + group.name() + " says what it waits for)");
+    }
+
+    public static CommandOutcome rejectUnknownMember(Group group, String member) {
+        return CommandOutcome.rejected("no member '" + member + "' in group '" + group.name() + "' (known: "
+                + String.join(", ", group.members().keySet()) + ")");
+    }
+
+    public static String outOfServiceMessage(Group group, String member) {
+        return member + " is out of service (hactl unfence " + group.name() + " " + member + " --reason ... ends it)";
+    }
+
+    /** The reasons against the reachable replicas, as the end of a sentence; empty if there are none. */
+    public static String describeIneligible(GroupSnapshot snapshot) {
+        List<String> reasons = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            String addressProblem = EligibilityCheck.unconfirmedAddress(snapshot, replica.name());
+            String reason =
+                    addressProblem != null ? addressProblem : EligibilityCheck.promotionBlocker(snapshot, replica);
+            if (reason != null) {
+                reasons.add(replica.name() + ": " + reason);
+            }
+        }
+        return reasons.isEmpty() ? "" : " (" + String.join("; ", reasons) + ")";
+    }
+
+    private SwitchoverInitiator() {}
+
+    /** {@link Rule#SWITCH_SCHEDULED}. */
+    static Verdict checkScheduled(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        OperatorOverrides.Scheduled scheduled = group.maintenance().overrides().switchover();
+        if (scheduled == null) {
+            return new Skip("no switch is scheduled");
+        }
+        long lateMillis = snapshot.timestampMillis() - scheduled.atMillis();
+        if (lateMillis < 0) {
+            return new Skip("there is to be a " + scheduled.describe());
+        }
+        CommandOutcome outcome = validate(snapshot, scheduled.target(), scheduled.actor(), scheduled.reason());
+        LogEntry entry = outcome.entry();
+        if (entry != null && lateMillis < OperatorOverrides.Scheduled.GRACE_MILLIS) {
+            return new Fire(entry, "the time has come: " + outcome.message());
+        }
+        String cause = entry == null ? outcome.message() : "its time passed while it couldn't be made";
+        return lateMillis < OperatorOverrides.Scheduled.GRACE_MILLIS
+                ? new Skip("the time has come for the " + scheduled.describe() + ", and it can't be made yet: " + cause)
+                : new Fire(
+                        new SwitchEntries.SwitchoverUnscheduled(
+                                group.name(), scheduled.atMillis(), "arbiter", cause, snapshot.timestampMillis()),
+                        "the " + scheduled.describe() + " isn't made any more: " + cause);
+    }
+}

@@ -1,0 +1,458 @@
+package org.haarbiter.master.core.state;
+
+import static org.haarbiter.master.core.state.Entries.details;
+import static org.haarbiter.master.core.state.Entries.event;
+
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/** The log entries about DNS names, and where the names lead. */
+public final class DnsEntries {
+
+    /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
+    sealed interface AtEpoch extends LogEntry.AtEpoch {}
+
+    /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
+    sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
+
+    /** Every authoritative server was read back with the names of this epoch. */
+    @LogEntry.Kind("names-published")
+    public record DnsPublished(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
+            implements AtEpoch {
+        /** Copies the times. */
+        public DnsPublished {
+            durations = Collections.unmodifiableSortedMap(new TreeMap<>(durations));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch || current.dns().publishedEpoch() >= epoch) {
+                return state;
+            }
+            return state.with(
+                    current.withPublishedEpoch(epoch),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            SwitchStep.NAMES_PUBLISHED.kind(),
+                            "arbiter",
+                            "every DNS server shows " + current.primary() + " as primary",
+                            durations));
+        }
+    }
+
+    /**
+     * An operator has raised the group's epoch above that of its DNS records, which a lost log wrote. The primary stays writable.
+     *
+     * @param dnsEpoch the epoch that the zone holds
+     */
+    @LogEntry.Kind("epoch-raised")
+    public record EpochRaised(
+            String group, long epoch, long dnsEpoch, String actor, String reason, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = Entries.steadyGroup(state, group, epoch);
+            if (current == null || dnsEpoch <= epoch) {
+                return state;
+            }
+            return state.with(
+                    current.withEpoch(dnsEpoch + 1, new Phase.Promoting("")),
+                    event(
+                            index,
+                            this,
+                            dnsEpoch + 1,
+                            "epoch-raised",
+                            actor,
+                            "the DNS holds epoch " + dnsEpoch + ": " + reason,
+                            new TreeMap<>()));
+        }
+    }
+
+    /**
+     * An operator has raised the numbers that derive from the log index above those that a lost log published: the serial number of the
+     * embedded DNS server's zone, and the epochs of groups of endpoints.
+     */
+    @LogEntry.Kind("serial-raised")
+    public record SerialRaised(long minimum, String actor, String reason, long timestampMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            return state.withSerial(
+                    minimum,
+                    event(
+                            index,
+                            this,
+                            0,
+                            "serial-raised",
+                            actor,
+                            "to at least " + minimum + ": " + reason,
+                            new TreeMap<>()));
+        }
+    }
+
+    /**
+     * An operator has set where a traffic class of the group's clients is sent, or has removed the class.
+     *
+     * @param name the name of the class, which is also its name in the DNS
+     */
+    @LogEntry.Kind("class-set")
+    public record TrafficClassSet(
+            String group, String name, TrafficClass trafficClass, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            Group owner = state.groupOfClass(name);
+            if (current == null
+                    || (owner != null && !owner.name().equals(group))
+                    || state.deletedGroupOfClass(name) != null
+                    || !current.members().keySet().containsAll(trafficClass.pinnedMembers())
+                    || state.endpoints().containsKey(name)) {
+                return state;
+            }
+            TrafficClass before = current.dns().classes().get(name);
+            return state.with(
+                    current.withTrafficClass(name, trafficClass),
+                    event(
+                            index,
+                            this,
+                            current.epoch(),
+                            trafficClass.equals(TrafficClass.REMOVED) ? "class-removed" : "class-set",
+                            actor,
+                            "traffic class '" + name + "': " + trafficClass.describe()
+                                    + (before == null ? "" : " (before: " + before.describe() + ")") + ": " + reason,
+                            details("class", name)));
+        }
+    }
+
+    /** No DNS server shows the name of a removed class any more: another group may have it. */
+    @LogEntry.Kind("class-forgotten")
+    public record TrafficClassDeleted(String group, String name, long timestampMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            if (current == null
+                    || !TrafficClass.REMOVED.equals(current.dns().classes().get(name))) {
+                return state;
+            }
+            return state.with(
+                    current.withoutTrafficClass(name),
+                    event(
+                            index,
+                            this,
+                            current.epoch(),
+                            "class-forgotten",
+                            "arbiter",
+                            "no DNS server shows '" + name + "' any more",
+                            details("class", name)));
+        }
+    }
+
+    /**
+     * The members that clients may be sent to have changed. One entry covers many groups, so that it never comes between a group and
+     * a decision about it. The entry is based on no epoch, since it describes members, whichever of them is primary.
+     *
+     * @param changes the new serving members, by group
+     */
+    @LogEntry.Kind("serving-changed")
+    public record ServingChanged(SortedMap<String, ServingMembers> changes, long timestampMillis)
+            implements AtAnyEpoch {
+        /** Copies the changes. */
+        public ServingChanged {
+            changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            TreeMap<String, Group> changed = new TreeMap<>();
+            TreeMap<String, String> details = new TreeMap<>();
+            changes.forEach((name, serving) -> {
+                Group current = state.group(name);
+                if (current != null && !current.dns().serving().equals(serving)) {
+                    changed.put(name, current.withServing(serving));
+                    details.put(name, serving.describeChanges(current.dns().serving()));
+                }
+            });
+            if (changed.isEmpty()) {
+                return state;
+            }
+            Group first = changed.firstEntry().getValue();
+            boolean single = changed.size() == 1;
+            return state.withServing(
+                    changed,
+                    new AuditEvent(
+                            index,
+                            timestampMillis,
+                            single ? first.name() : "",
+                            single ? first.epoch() : 0,
+                            "serving-changed",
+                            "arbiter",
+                            single
+                                    ? "where clients are sent: " + details.get(first.name())
+                                    : "where clients of " + changed.size() + " groups are sent",
+                            single ? new TreeMap<>() : details));
+        }
+    }
+
+    /** An operator has put records into the zone, or has removed them if they have no values. */
+    @LogEntry.Kind("records-set")
+    public record RecordsSet(StaticRecords records, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            if (records.conflictWith(state.records()) != null
+                    || state.endpoints().containsKey(records.name())) {
+                return state;
+            }
+            boolean removed = records.values().isEmpty();
+            return state.withRecords(
+                    records,
+                    event(
+                            index,
+                            this,
+                            0,
+                            removed ? "records-removed" : "records-set",
+                            actor,
+                            "DNS records " + (removed ? records.key() + " removed" : records.describe()) + ": "
+                                    + reason,
+                            details("reason", reason)));
+        }
+    }
+
+    /**
+     * An operator has set the endpoints that a name leads to. Endpoints that the group had before keep their known state.
+     *
+     * @param desired the group of endpoints; only the parts that an operator can set are read
+     */
+    @LogEntry.Kind("endpoints-set")
+    public record EndpointGroupSet(EndpointGroup desired, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            EndpointGroup before = state.endpoints().get(desired.name());
+            EndpointGroup after = desired.mergedWith(before, index, timestampMillis);
+            if (after.problem() != null
+                    || (before == null && DnsNameConflicts.forEndpointGroup(state, desired.name()) != null)) {
+                return state;
+            }
+            return state.withEndpoints(
+                    List.of(after),
+                    new AuditEvent(
+                            index,
+                            timestampMillis,
+                            desired.name(),
+                            0,
+                            "endpoints-set",
+                            actor,
+                            "endpoints: " + after.describe() + ": " + reason,
+                            details("reason", reason)));
+        }
+    }
+
+    /** A person has removed a group of endpoints. */
+    @LogEntry.Kind("endpoints-removed")
+    public record EndpointGroupRemoved(String name, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            EndpointGroup before = state.endpoints().get(name);
+            return before == null
+                    ? state
+                    : state.withoutEndpoints(
+                            name,
+                            new AuditEvent(
+                                    index,
+                                    timestampMillis,
+                                    name,
+                                    0,
+                                    "endpoints-removed",
+                                    actor,
+                                    "no endpoints any more (before: " + before.describe() + "): " + reason,
+                                    details("reason", reason)));
+        }
+    }
+
+    /**
+     * No DNS server shows the names of these removed groups of endpoints any more.
+     *
+     * @param removed by name, the log index of the entry that removed the group; a later removal isn't affected
+     */
+    @LogEntry.Kind("endpoint-names-gone")
+    public record EndpointDnsRemoved(SortedMap<String, Long> removed, long timestampMillis) implements AtAnyEpoch {
+        /** Copies the names. */
+        public EndpointDnsRemoved {
+            removed = Collections.unmodifiableSortedMap(new TreeMap<>(removed));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            TreeSet<String> removedNames = new TreeSet<>();
+            removed.forEach((name, removalIndex) -> {
+                if (removalIndex.equals(state.removedEndpoints().get(name))) {
+                    removedNames.add(name);
+                }
+            });
+            return removedNames.isEmpty()
+                    ? state
+                    : state.withoutRemovedEndpoints(
+                            removedNames,
+                            new AuditEvent(
+                                    index,
+                                    timestampMillis,
+                                    removedNames.size() == 1 ? removedNames.first() : "",
+                                    0,
+                                    "endpoint-names-gone",
+                                    "arbiter",
+                                    "no DNS server shows " + String.join(", ", removedNames) + " any more",
+                                    new TreeMap<>()));
+        }
+    }
+
+    /**
+     * No DNS server shows the names of these forgotten groups of databases any more.
+     *
+     * @param epochs by group, the epoch at which it was forgotten; a group that was forgotten again later isn't affected
+     */
+    @LogEntry.Kind("group-names-gone")
+    public record GroupDnsRemoved(SortedMap<String, Long> epochs, long timestampMillis) implements AtAnyEpoch {
+        /** Copies the epochs. */
+        public GroupDnsRemoved {
+            epochs = Collections.unmodifiableSortedMap(new TreeMap<>(epochs));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            TreeSet<String> removedNames = new TreeSet<>();
+            epochs.forEach((name, epoch) -> {
+                GroupTombstone tombstone = state.tombstones().get(name);
+                if (tombstone != null && !tombstone.dnsRemoved() && tombstone.epoch() == epoch) {
+                    removedNames.add(name);
+                }
+            });
+            return removedNames.isEmpty()
+                    ? state
+                    : state.withDnsRemoved(
+                            removedNames,
+                            new AuditEvent(
+                                    index,
+                                    timestampMillis,
+                                    removedNames.size() == 1 ? removedNames.first() : "",
+                                    0,
+                                    "group-names-gone",
+                                    "arbiter",
+                                    "no DNS server shows names of " + String.join(", ", removedNames) + " any more",
+                                    new TreeMap<>()));
+        }
+    }
+
+    /**
+     * The judgement of endpoints by a quorum of masters has changed. One entry covers many groups, so that it never comes between a
+     * group of databases and a decision about it.
+     *
+     * @param changes the judgements, by group of endpoints and endpoint
+     */
+    @LogEntry.Kind("endpoints-judged")
+    public record EndpointHealthChanged(SortedMap<String, GroupVerdicts> changes, long timestampMillis)
+            implements AtAnyEpoch {
+        /**
+         * The judgements for one group of endpoints.
+         *
+         * @param setIndex the setIndex of the group as it was checked; the judgements don't apply to a group with another setIndex
+         * @param verdicts the judgements, by endpoint
+         */
+        public record GroupVerdicts(long setIndex, SortedMap<String, EndpointGroup.HealthVerdict> verdicts) {
+            /** Copies the findings. */
+            public GroupVerdicts {
+                verdicts = Collections.unmodifiableSortedMap(new TreeMap<>(verdicts));
+            }
+        }
+
+        /** Copies the judgements. */
+        public EndpointHealthChanged {
+            changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            TreeMap<String, EndpointGroup> changed = new TreeMap<>();
+            TreeMap<String, String> details = new TreeMap<>();
+            changes.forEach((name, groupVerdicts) -> {
+                EndpointGroup current = state.endpoints().get(name);
+                if (current == null || current.setIndex() != groupVerdicts.setIndex()) {
+                    return;
+                }
+                EndpointGroup after = current.withVerdicts(groupVerdicts.verdicts(), timestampMillis);
+                if (!after.equals(current)) {
+                    changed.put(name, after);
+                    details.put(name, after.describeChanges(current));
+                }
+            });
+            if (changed.isEmpty()) {
+                return state;
+            }
+            boolean single = changed.size() == 1;
+            String first = changed.firstKey();
+            return state.withEndpoints(
+                    changed.values(),
+                    new AuditEvent(
+                            index,
+                            timestampMillis,
+                            single ? first : "",
+                            0,
+                            "endpoints-judged",
+                            "arbiter",
+                            single ? "endpoints: " + details.get(first) : "endpoints of " + changed.size() + " groups",
+                            single ? new TreeMap<>() : details));
+        }
+    }
+
+    /**
+     * An operator has ordered where clients of a group of endpoints are sent.
+     *
+     * @param override the order; null if an earlier order has ended
+     */
+    @LogEntry.Kind("endpoint-ordered")
+    public record EndpointOverridden(
+            String name,
+            String endpoint,
+            CheckedEndpoint.@Nullable ManualOverride override,
+            String actor,
+            String reason,
+            long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            EndpointGroup current = state.endpoints().get(name);
+            if (current == null || current.overrideProblem(endpoint, override) != null) {
+                return state;
+            }
+            EndpointGroup after = current.withOverride(endpoint, override);
+            if (after.equals(current)) {
+                return state;
+            }
+            return state.withEndpoints(
+                    List.of(after),
+                    new AuditEvent(
+                            index,
+                            timestampMillis,
+                            name,
+                            0,
+                            "endpoint-ordered",
+                            actor,
+                            "endpoint " + endpoint + " is "
+                                    + (override == null
+                                            ? "left to the checks again"
+                                            : override.mode().describe())
+                                    + ", clients are sent to " + String.join(", ", after.served()) + ": " + reason,
+                            details("endpoint", endpoint, "reason", reason)));
+        }
+    }
+
+    private DnsEntries() {}
+}

@@ -1,0 +1,89 @@
+package org.haarbiter.master.core.state;
+
+import java.util.Locale;
+import java.util.SortedMap;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Checks whether a DNS name is taken already. A name in the DNS belongs to one thing only. */
+public final class DnsNameConflicts {
+    /** Why a group of endpoints can't have this name; null where it can. */
+    public static @Nullable String forEndpointGroup(ClusterState state, String name) {
+        String classConflict = forTrafficClass(state, name, "");
+        if (classConflict != null) {
+            return classConflict;
+        }
+        if (state.group(name) != null || state.registeredGroup(name) != null) {
+            return "there is a group '" + name + "' of databases (another name)";
+        }
+        for (StaticRecords records : state.records().values()) {
+            if (records.name().equals(name)) {
+                return "'" + name + "' has " + records.type()
+                        + " records that were set by hand (first: hactl dns remove " + name + " " + records.type()
+                        + " --reason ...)";
+            }
+        }
+        return null;
+    }
+
+    /** Why no traffic class, database or record by hand can have this name; null where no endpoints have it. */
+    public static @Nullable String withEndpointGroup(ClusterState state, String name) {
+        return state.endpoints().containsKey(name)
+                ? "the name '" + name
+                        + "' is that of a group of endpoints (another name, or first: hactl endpoint remove " + name
+                        + " --reason ...)"
+                : null;
+    }
+
+    /** Why no new group of databases can have this name; null where one can. DNS doesn't tell capital letters from small ones. */
+    public static @Nullable String forGroup(ClusterState state, String name) {
+        String match = findIgnoringCase(state.groups(), name, "", any -> true);
+        if (match == null) {
+            match = findIgnoringCase(state.tombstones(), name, "", tombstone -> !tombstone.dnsRemoved());
+        }
+        return match == null
+                ? withEndpointGroup(state, name.toLowerCase(Locale.ROOT))
+                : "the name '" + name + "' is the same in DNS as that of group '" + match + "' (another name)";
+    }
+
+    /**
+     * The reason why a traffic class of the group, or anything else, can't have this name. Null if the group's own class has the
+     * name, or no class has it.
+     */
+    public static @Nullable String forTrafficClass(ClusterState state, String name, String group) {
+        Group owner = state.groupOfClass(name);
+        if (owner != null) {
+            return owner.name().equals(group)
+                    ? null
+                    : "the name '" + name + "' belongs to a traffic class of group '" + owner.name()
+                            + "' (another name, or remove that one first)";
+        }
+        String deletedGroup = state.deletedGroupOfClass(name);
+        return deletedGroup == null
+                ? null
+                : "the name '" + name + "' was that of a traffic class of group '" + deletedGroup
+                        + "', which is forgotten, and isn't gone from every DNS server yet (another name, or ask again later)";
+    }
+
+    /**
+     * A name that begins with the prefix and differs from the given name only by capitals; null if there is none. It looks only where a
+     * name begins so: a thousand groups that start at once each ask this many times a second.
+     */
+    private static <V> @Nullable String findIgnoringCase(
+            SortedMap<String, V> names, String name, String prefix, Predicate<V> filter) {
+        String next = ClusterState.persistent(names).ceilingKey(prefix);
+        if (next == null || !next.startsWith(prefix)) {
+            return null;
+        }
+        if (prefix.length() == name.length()) {
+            V found = names.get(prefix);
+            return found != null && !prefix.equals(name) && filter.test(found) ? prefix : null;
+        }
+        char upper = Character.toUpperCase(name.charAt(prefix.length()));
+        char lower = Character.toLowerCase(upper);
+        String match = findIgnoringCase(names, name, prefix + upper, filter);
+        return match != null || lower == upper ? match : findIgnoringCase(names, name, prefix + lower, filter);
+    }
+
+    private DnsNameConflicts() {}
+}

@@ -1,0 +1,206 @@
+package org.haarbiter.master.core.state;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+
+/**
+ * Each endpoint's share of the client traffic of an {@link EndpointGroup}. A region's clients are sent to the first of its sites
+ * that has a served endpoint. Traffic beyond that site's capacity goes to the next sites. Immutable.
+ *
+ * @param perMille each endpoint's part of a region's traffic, by region (empty name: clients of no region) and endpoint; never 0
+ * @param capacityProblems the capacities that keep traffic from where it would go; empty if none do
+ */
+public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perMille, List<Problem> capacityProblems) {
+
+    /** The parts in one unit of load: enough to divide the smallest load among the most endpoints with the most different weights. */
+    private static final long PARTS_PER_UNIT = 1_000_000;
+
+    /** Copies the collections. */
+    public EndpointWeights {
+        TreeMap<String, SortedMap<String, Integer>> copies = new TreeMap<>();
+        perMille.forEach(
+                (region, shares) -> copies.put(region, Collections.unmodifiableSortedMap(new TreeMap<>(shares))));
+        perMille = Collections.unmodifiableSortedMap(copies);
+        capacityProblems = List.copyOf(capacityProblems);
+    }
+
+    /** The demand of a region's clients: the part that is still open, and the part that is assigned. */
+    private static final class RegionDemand {
+        /** The endpoints that the clients are sent to, by the site's nearness, and within a site from the best order on. */
+        final TreeMap<Integer, TreeMap<Integer, List<String>>> tiers;
+
+        final boolean loadKnown;
+        final TreeMap<String, Long> assigned = new TreeMap<>();
+        long remaining;
+
+        RegionDemand(TreeMap<Integer, TreeMap<Integer, List<String>>> tiers, long load) {
+            this.tiers = tiers;
+            this.loadKnown = load > 0;
+            this.remaining = loadKnown ? load * PARTS_PER_UNIT : PARTS_PER_UNIT;
+        }
+
+        List<String> preferred() {
+            return tiers.firstEntry().getValue().firstEntry().getValue();
+        }
+
+        List<String> allEndpoints() {
+            return tiers.values().stream()
+                    .flatMap(site -> site.values().stream())
+                    .flatMap(List::stream)
+                    .toList();
+        }
+    }
+
+    /**
+     * Computes the present shares.
+     *
+     * @param sitesByRegion each region's sites, the nearest first
+     */
+    public static EndpointWeights of(EndpointGroup group, SortedMap<String, List<String>> sitesByRegion) {
+        TreeMap<String, List<String>> regions = new TreeMap<>(sitesByRegion);
+        regions.putIfAbsent("", List.of());
+        TreeMap<String, Long> freeCapacity = new TreeMap<>();
+        for (String endpoint : group.served()) {
+            long capacity = endpointOf(group, endpoint).capacity();
+            freeCapacity.put(endpoint, capacity == 0 ? Long.MAX_VALUE : capacity * PARTS_PER_UNIT);
+        }
+        TreeMap<String, RegionDemand> demands = new TreeMap<>();
+        regions.forEach((region, sites) -> demands.put(
+                region, new RegionDemand(tiers(group, sites), group.loads().getOrDefault(region, 0L))));
+        int farthest = demands.values().stream()
+                .mapToInt(demand -> demand.tiers.lastKey())
+                .max()
+                .orElse(0);
+        // Each region has what is near to it before one that is farther away is sent there for want of better.
+        for (int site = 0; site <= farthest; site++) {
+            for (RegionDemand demand : demands.values()) {
+                TreeMap<Integer, List<String>> siteTiers = demand.tiers.get(site);
+                if (demand.loadKnown && siteTiers != null) {
+                    siteTiers.values().forEach(tier -> assign(group, tier, demand, freeCapacity));
+                }
+            }
+        }
+        List<Problem> capacityProblems = new ArrayList<>();
+        TreeMap<String, SortedMap<String, Integer>> shares = new TreeMap<>();
+        demands.forEach((region, demand) -> {
+            long excessLoad = demand.loadKnown ? demand.remaining / PARTS_PER_UNIT : 0;
+            if (demand.remaining > 0) {
+                List<String> targets = demand.loadKnown ? demand.allEndpoints() : demand.preferred();
+                TreeMap<String, Long> unlimited = new TreeMap<>();
+                targets.forEach(endpoint -> unlimited.put(endpoint, Long.MAX_VALUE));
+                assign(group, targets, demand, unlimited);
+            }
+            String message = capacityMessage(group, region, demand, excessLoad);
+            if (!message.isEmpty()) {
+                capacityProblems.add(Problem.warning(
+                        ProblemCode.ENDPOINT_CAPACITY_EXCEEDED,
+                        message + ".",
+                        "Restore or add endpoints, or raise their capacity."));
+            }
+            long total =
+                    demand.assigned.values().stream().mapToLong(Long::longValue).sum();
+            TreeMap<String, Integer> parts = new TreeMap<>();
+            demand.assigned.forEach((endpoint, part) ->
+                    parts.put(endpoint, (int) Math.max(1, part / Math.max(1, total / 1_000))));
+            shares.put(region, parts);
+        });
+        return new EndpointWeights(shares, capacityProblems);
+    }
+
+    private static TreeMap<Integer, TreeMap<Integer, List<String>>> tiers(EndpointGroup group, List<String> sites) {
+        TreeMap<Integer, TreeMap<Integer, List<String>>> tiers = new TreeMap<>();
+        for (String endpoint : group.served()) {
+            CheckedEndpoint checked = endpointOf(group, endpoint);
+            int site = sites.indexOf(checked.site());
+            tiers.computeIfAbsent(site < 0 ? sites.size() : site, report -> new TreeMap<>())
+                    .computeIfAbsent(
+                            group.mode() == EndpointGroup.Mode.FIRST ? checked.order() : 0, o -> new ArrayList<>())
+                    .add(endpoint);
+        }
+        return tiers;
+    }
+
+    /**
+     * Assigns traffic to a tier's endpoints by weight, as far as they have room. Traffic that one endpoint can't take goes to the others
+     * of the tier.
+     */
+    private static void assign(
+            EndpointGroup group, List<String> tier, RegionDemand demand, TreeMap<String, Long> freeCapacity) {
+        List<String> available = new ArrayList<>(tier);
+        available.removeIf(endpoint -> freeCapacity.getOrDefault(endpoint, 0L) == 0);
+        while (demand.remaining > 0 && !available.isEmpty()) {
+            long unassigned = demand.remaining;
+            long weights = available.stream()
+                    .mapToLong(endpoint -> endpointOf(group, endpoint).weight())
+                    .sum();
+            for (String endpoint : List.copyOf(available)) {
+                long weight = endpointOf(group, endpoint).weight();
+                long part = unassigned * weight / weights;
+                unassigned -= part;
+                weights -= weight;
+                long free = freeCapacity.getOrDefault(endpoint, 0L);
+                long taken = Math.min(part, free);
+                if (taken > 0) {
+                    demand.assigned.merge(endpoint, taken, Long::sum);
+                }
+                demand.remaining -= taken;
+                freeCapacity.put(endpoint, free == Long.MAX_VALUE ? free : free - taken);
+                if (taken == free) {
+                    available.remove(endpoint);
+                }
+            }
+        }
+    }
+
+    private static String capacityMessage(EndpointGroup group, String region, RegionDemand demand, long excessLoad) {
+        List<String> overflowTargets = new ArrayList<>(demand.assigned.keySet());
+        overflowTargets.removeAll(demand.preferred());
+        if (!demand.loadKnown || (excessLoad == 0 && overflowTargets.isEmpty())) {
+            return "";
+        }
+        String prefix = "The clients of " + (region.isEmpty() ? "no region" : "region " + region) + " send "
+                + group.loads().get(region);
+        return prefix
+                + (overflowTargets.isEmpty()
+                        ? ""
+                        : ", more than " + String.join(", ", demand.preferred()) + " can hold: the rest goes to "
+                                + String.join(", ", overflowTargets))
+                + (excessLoad == 0
+                        ? ""
+                        : (overflowTargets.isEmpty() ? "," : ", and") + " " + excessLoad
+                                + " more than all that are served can hold");
+    }
+
+    private static CheckedEndpoint endpointOf(EndpointGroup group, String endpoint) {
+        CheckedEndpoint checked = group.endpoints().get(endpoint);
+        if (checked == null) {
+            throw new IllegalArgumentException("no endpoint '" + endpoint + "' in '" + group.name() + "'");
+        }
+        return checked;
+    }
+
+    /**
+     * Each endpoint's part of all traffic with a known load, in thousandths. If no load is known, the part refers to the traffic of no
+     * region.
+     */
+    public SortedMap<String, Integer> overallShares(SortedMap<String, Long> loads) {
+        TreeMap<String, Long> sums = new TreeMap<>();
+        long total = 0;
+        for (Map.Entry<String, SortedMap<String, Integer>> region : perMille.entrySet()) {
+            long load = loads.isEmpty() && region.getKey().isEmpty() ? 1 : loads.getOrDefault(region.getKey(), 0L);
+            total += load;
+            region.getValue().forEach((endpoint, part) -> sums.merge(endpoint, part * load, Long::sum));
+        }
+        TreeMap<String, Integer> parts = new TreeMap<>();
+        for (Map.Entry<String, Long> sum : sums.entrySet()) {
+            parts.put(sum.getKey(), (int) (sum.getValue() / Math.max(1, total)));
+        }
+        return parts;
+    }
+}

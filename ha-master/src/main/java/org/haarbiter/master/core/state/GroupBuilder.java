@@ -1,0 +1,73 @@
+package org.haarbiter.master.core.state;
+
+import java.util.SortedMap;
+import java.util.SortedSet;
+import org.jspecify.annotations.Nullable;
+
+/** The changeable fields of a group, so that a change names only the fields that it is about. */
+final class GroupBuilder {
+    private final Group original;
+    Policy policy;
+    long epoch;
+    String primary;
+    String primaryInstance;
+    int requiredAcks;
+    String floor;
+    Phase phase;
+    SortedMap<String, Member> members;
+    SortedSet<String> peers;
+    String unmanagedAcks;
+
+    @Nullable
+    Pause pause;
+
+    SortedMap<String, Pause> downtimes;
+    ConsecutiveFailovers consecutiveFailovers;
+    SortedMap<String, TrafficClass> classes;
+    ServingMembers serving;
+    long publishedEpoch;
+    OperatorOverrides overrides;
+    WriterHistory writerHistory;
+    PendingHooks pendingHooks;
+    MembershipHistory membership;
+
+    GroupBuilder(Group original) {
+        this.original = original;
+        this.policy = original.policy();
+        this.epoch = original.epoch();
+        this.primary = original.primaryTerm().primary();
+        this.primaryInstance = original.primaryTerm().primaryInstance();
+        this.requiredAcks = original.primaryTerm().requiredAcks();
+        this.floor = original.primaryTerm().floor();
+        this.phase = original.phase();
+        this.members = original.members();
+        this.peers = original.primaryTerm().peers();
+        this.unmanagedAcks = original.primaryTerm().unmanagedAcks();
+        this.pause = original.maintenance().pause();
+        this.downtimes = original.maintenance().downtimes();
+        this.consecutiveFailovers = original.history().consecutiveFailovers();
+        this.classes = original.dns().classes();
+        this.serving = original.dns().serving();
+        this.publishedEpoch = original.dns().publishedEpoch();
+        this.overrides = original.maintenance().overrides();
+        this.writerHistory = original.history().writerHistory();
+        this.pendingHooks = original.pendingHooks();
+        this.membership = original.history().membership();
+    }
+
+    Group build() {
+        return new Group(
+                original.name(),
+                original.engine(),
+                original.positionKind(),
+                policy,
+                epoch,
+                new Group.PrimaryTerm(primary, primaryInstance, requiredAcks, floor, peers, unmanagedAcks),
+                phase,
+                members,
+                new Group.Maintenance(pause, downtimes, overrides),
+                new Group.History(consecutiveFailovers, writerHistory, membership),
+                new Group.DnsState(classes, serving, publishedEpoch),
+                pendingHooks);
+    }
+}

@@ -1,0 +1,153 @@
+package org.haarbiter.master.core.state;
+
+import static org.haarbiter.master.core.state.Entries.details;
+import static org.haarbiter.master.core.state.Entries.event;
+import static org.haarbiter.master.core.state.Entries.steadyGroup;
+
+import java.util.Collections;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** The log entries about what a group promises: its policy, its acknowledgements, and the peers that can extend its primary's lease. */
+public final class PolicyEntries {
+    /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
+    sealed interface AtEpoch extends LogEntry.AtEpoch {}
+
+    private PolicyEntries() {}
+
+    /**
+     * The number of acknowledgements that commits wait for has changed. A higher number is in force already; a lower number applies
+     * from this entry on.
+     */
+    @LogEntry.Kind("acknowledgers-changed")
+    public record RequiredAcksChanged(String group, long epoch, int requiredAcks, String evidence, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null) {
+                return state;
+            }
+            return state.with(
+                    current.withRequiredAcks(requiredAcks),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "acknowledgers-changed",
+                            "arbiter",
+                            current.positionKind().describeAcks(requiredAcks) + " (before: " + current.requiredAcks()
+                                    + ")",
+                            details("evidence", evidence)));
+        }
+    }
+
+    /**
+     * No replica is left to acknowledge, and commits go on without acknowledgement. From here on a failover may lose writes, so no
+     * failover is automatic until the log says again that commits wait.
+     */
+    @LogEntry.Kind("degraded")
+    public record Degraded(String group, long epoch, String evidence, long timestampMillis) implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null) {
+                return state;
+            }
+            return state.with(
+                    current.withRequiredAcks(0),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "degraded",
+                            "arbiter",
+                            current.positionKind().maxRequiredAcks() > 0
+                                    ? "commits go on without acknowledgement, and no switch is automatic until they wait"
+                                            + " again"
+                                    : "writes go on without any replica, and no switch is automatic until one is attached"
+                                            + " again",
+                            details("evidence", evidence)));
+        }
+    }
+
+    /**
+     * Begins or ends the period in which acknowledged writes may exist only on the primary and outside the group. It applies in any
+     * phase, since a primary also takes writes before a switchover drains it and before a failover is complete.
+     *
+     * @param clients see {@link Group.PrimaryTerm#unmanagedAcks}; empty to end the period
+     */
+    @LogEntry.Kind("unmanaged-acks-changed")
+    public record UnmanagedAcksChanged(String group, long epoch, String clients, String evidence, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch) {
+                return state;
+            }
+            return state.with(
+                    current.withUnmanagedAcks(clients),
+                    event(index, this, epoch, "unmanaged-acks-changed", "arbiter", evidence, new TreeMap<>()));
+        }
+    }
+
+    /** A person has changed what the group promises. */
+    @LogEntry.Kind("policy-changed")
+    public record PolicyChanged(
+            String group, long epoch, Policy policy, String actor, String reason, long timestampMillis)
+            implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null) {
+                return state;
+            }
+            return state.with(
+                    current.withPolicy(policy),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "policy-changed",
+                            actor,
+                            policy.describe(current.positionKind()) + " (before: "
+                                    + current.policy().describe(current.positionKind()) + "): " + reason,
+                            new TreeMap<>()));
+        }
+    }
+
+    /**
+     * The primary's agent has all these members in its list of peers. It may go on without masters only while all of them grant it
+     * a lease.
+     */
+    @LogEntry.Kind("peers-changed")
+    public record PeersChanged(String group, long epoch, SortedSet<String> peers, long timestampMillis)
+            implements AtEpoch {
+        /** Copies the peers. */
+        public PeersChanged {
+            peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = steadyGroup(state, group, epoch);
+            if (current == null || current.peers().equals(peers)) {
+                return state;
+            }
+            String names = String.join(", ", peers);
+            return state.with(
+                    current.withPeers(peers),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "peers-changed",
+                            "arbiter",
+                            "without masters, " + current.primary() + " goes on while the agents of " + names
+                                    + " permit it",
+                            details("peers", names)));
+        }
+    }
+}

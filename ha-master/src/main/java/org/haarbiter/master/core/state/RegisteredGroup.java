@@ -1,0 +1,44 @@
+package org.haarbiter.master.core.state;
+
+import java.util.Collections;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
+
+/**
+ * A group that an operator has announced before its agents report. The group is adopted automatically only once all its agents
+ * report, and gets this policy. Immutable.
+ *
+ * @param group the group's name
+ * @param engine the engine that its agents must report; only compared as a word
+ * @param positionKind how its positions compare
+ * @param policy the policy that the group gets when it is adopted
+ * @param members the addresses of all its servers, never empty
+ * @param actor the operator who announced the group
+ * @param reason the operator's reason
+ * @param timestampMillis the time of the announcement; a label
+ */
+public record RegisteredGroup(
+        String group,
+        String engine,
+        PositionKind positionKind,
+        Policy policy,
+        SortedSet<HostPort> members,
+        String actor,
+        String reason,
+        long timestampMillis) {
+
+    /** Copies the members. */
+    public RegisteredGroup {
+        members = Collections.unmodifiableSortedSet(new TreeSet<>(members));
+        if (members.isEmpty()) {
+            throw new IllegalArgumentException("group " + group + " is expected without any member");
+        }
+    }
+
+    public static String describe(SortedSet<HostPort> addresses) {
+        return addresses.stream().map(HostPort::toString).collect(Collectors.joining(", "));
+    }
+}

@@ -1,0 +1,68 @@
+package org.haarbiter.master.core.state;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * The members of a group that clients may be sent to, and their hosts, as a leader last found them. With this in the log, a
+ * group's names follow from the log alone, on every master. Immutable.
+ *
+ * @param healthy the members that answer, let clients in and keep up with the primary
+ * @param hosts for each member that is a cluster, the hosts at which its nodes serve clients. Other members serve at their
+ *     own address
+ */
+public record ServingMembers(SortedSet<String> healthy, SortedMap<String, SortedSet<String>> hosts) {
+
+    /** Copies the collections. */
+    public ServingMembers {
+        healthy = Collections.unmodifiableSortedSet(new TreeSet<>(healthy));
+        TreeMap<String, SortedSet<String>> copies = new TreeMap<>();
+        hosts.forEach(
+                (member, addresses) -> copies.put(member, Collections.unmodifiableSortedSet(new TreeSet<>(addresses))));
+        hosts = Collections.unmodifiableSortedMap(copies);
+    }
+
+    /** The state before a leader has judged the members: all count as well, since no member is left out on a guess. */
+    public static ServingMembers ofAll(SortedSet<String> members) {
+        return new ServingMembers(members, new TreeMap<>());
+    }
+
+    /** A copy without a member that was removed. */
+    ServingMembers without(String member) {
+        TreeSet<String> remaining = new TreeSet<>(healthy);
+        remaining.remove(member);
+        TreeMap<String, SortedSet<String>> remainingHosts = new TreeMap<>(hosts);
+        remainingHosts.remove(member);
+        return new ServingMembers(remaining, remainingHosts);
+    }
+
+    /** True if some member is well now that wasn't well before. */
+    public boolean hasRejoinedSince(ServingMembers before) {
+        return !before.healthy.containsAll(healthy);
+    }
+
+    /** The changes since the earlier state, as text for operators. */
+    String describeChanges(ServingMembers before) {
+        List<String> changes = new ArrayList<>();
+        TreeSet<String> all = new TreeSet<>(healthy);
+        all.addAll(before.healthy);
+        for (String member : all) {
+            if (!healthy.contains(member)) {
+                changes.add(member + " is left out");
+            } else if (!before.healthy.contains(member)) {
+                changes.add(member + " is back");
+            }
+        }
+        hosts.forEach((member, addresses) -> {
+            if (!addresses.equals(before.hosts.get(member))) {
+                changes.add(member + " is reached at " + String.join(", ", addresses));
+            }
+        });
+        return String.join("; ", changes);
+    }
+}

@@ -1,0 +1,61 @@
+package org.haarbiter.master.core.state;
+
+import java.util.List;
+import java.util.SortedMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Records of one name and type that an operator has put into the arbiter's zone, beside the groups' own records. Immutable.
+ *
+ * @param name the records' name, relative to the zone
+ * @param type {@code A}, {@code AAAA}, {@code CNAME}, {@code SRV} or {@code TXT}
+ * @param region the region whose clients get these records; empty for every region that has no records of its own
+ * @param ttlSeconds how long resolvers may keep the records, 0 or more
+ * @param values the records' data, in the form of a zone file; empty if the records are removed
+ */
+public record StaticRecords(String name, String type, String region, int ttlSeconds, List<String> values) {
+
+    /** The maximum number of names and types that the log keeps. */
+    public static final int MAX_RECORD_SETS = 10_000;
+
+    private static final String CNAME = "CNAME";
+
+    /** Copies the values. */
+    public StaticRecords {
+        values = List.copyOf(values);
+    }
+
+    /** The key that distinguishes these records from others: name, type and region. */
+    public String key() {
+        return name + " " + type + (region.isEmpty() ? "" : " " + region);
+    }
+
+    /** The reason why these records can't stand beside the present records; null if they can. */
+    @Nullable
+    public String conflictWith(SortedMap<String, StaticRecords> existing) {
+        if (values.isEmpty()) {
+            return existing.containsKey(key()) ? null : "there are no records " + key();
+        }
+        if (equals(existing.get(key()))) {
+            return "the records " + key() + " are that already";
+        }
+        if (!existing.containsKey(key()) && existing.size() >= MAX_RECORD_SETS) {
+            return "there are " + existing.size() + " names and types of records already (at most " + MAX_RECORD_SETS
+                    + ")";
+        }
+        for (StaticRecords other : existing.values()) {
+            if (other.name.equals(name)
+                    && !other.type.equals(type)
+                    && (type.equals(CNAME) || other.type.equals(CNAME))) {
+                return "'" + name + "' has " + other.type
+                        + " records, and a name that has a CNAME record can have no other (remove those first)";
+            }
+        }
+        return null;
+    }
+
+    /** The records as text for operators. */
+    public String describe() {
+        return key() + " " + ttlSeconds + " s: " + String.join(", ", values);
+    }
+}

@@ -1,0 +1,131 @@
+package org.haarbiter.master.daemon;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.core.state.MasterChange;
+import org.haarbiter.master.loop.MasterLoop;
+import org.haarbiter.master.raft.ReplicatedLog;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Changes who votes among the masters, and who leads, and puts on record who wanted it. Any thread; on the leader only. */
+final class RaftMembershipService {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftMembershipService.class);
+
+    private final MasterSettings settings;
+    private final MasterLoop loop;
+    private final ReplicatedLog log;
+
+    RaftMembershipService(MasterSettings settings, MasterLoop loop, ReplicatedLog log) {
+        this.settings = settings;
+        this.loop = loop;
+        this.log = log;
+    }
+
+    /** Lets a running master vote. Never fails: a refusal is a result. */
+    CompletableFuture<CommandResult> add(String actor, String reason, HostPort master) {
+        return recordAfter(actor, reason, master, MasterChange.ADDED, log.addMember(master));
+    }
+
+    /** Takes a master's vote away, perhaps this master's own. Never fails: a refusal is a result. */
+    CompletableFuture<CommandResult> remove(String actor, String reason, HostPort master) {
+        return master.equals(settings.self().raft())
+                ? recordBefore(
+                        actor,
+                        reason,
+                        master,
+                        MasterChange.LEAVES,
+                        MasterChange.STAYS,
+                        () -> log.removeMember(master),
+                        MasterChange.REMOVED.description())
+                : recordAfter(actor, reason, master, MasterChange.REMOVED, log.removeMember(master));
+    }
+
+    /** Lets another master lead. Never fails: a refusal is a result. */
+    CompletableFuture<CommandResult> transferLeadership(String actor, String reason, HostPort master) {
+        return recordBefore(
+                actor,
+                reason,
+                master,
+                MasterChange.TAKES_OVER,
+                MasterChange.TAKES_NOT,
+                () -> log.transferLeadership(master),
+                "leads");
+    }
+
+    private CompletableFuture<CommandResult> recordAfter(
+            String actor, String reason, HostPort master, MasterChange change, CompletableFuture<Void> operation) {
+        CompletableFuture<CommandResult> result = new CompletableFuture<>();
+        operation.whenComplete((ignored, failure) -> {
+            if (failure == null) {
+                record(actor, reason, master, change, "")
+                        .whenComplete(
+                                (index, auditError) -> result.complete(accepted(master, change, index, auditError)));
+            } else {
+                result.complete(rejected(master, failure));
+            }
+        });
+        return result;
+    }
+
+    /** Records a change before making it, since this leader couldn't record it afterwards. If the change fails, records that, too. */
+    private CompletableFuture<CommandResult> recordBefore(
+            String actor,
+            String reason,
+            HostPort master,
+            MasterChange intent,
+            MasterChange failedChange,
+            Supplier<CompletableFuture<Void>> operation,
+            String successText) {
+        CompletableFuture<CommandResult> result = new CompletableFuture<>();
+        record(actor, reason, master, intent, "").whenComplete((index, auditError) -> {
+            if (auditError != null) {
+                result.complete(rejected(master, auditError));
+                return;
+            }
+            operation.get().whenComplete((unused, failure) -> {
+                if (failure == null) {
+                    result.complete(new CommandResult(true, "master " + master + " " + successText, 0, index));
+                    return;
+                }
+                record(actor, reason, master, failedChange, String.valueOf(failure.getMessage()))
+                        .whenComplete((ignored, secondAuditError) -> {
+                            if (secondAuditError != null) {
+                                LOG.warn(
+                                        "that master {} {} isn't in the switch log: {}",
+                                        master,
+                                        failedChange.description(),
+                                        secondAuditError.toString());
+                            }
+                            result.complete(rejected(master, failure));
+                        });
+            });
+        });
+        return result;
+    }
+
+    private CompletableFuture<Long> record(
+            String actor, String reason, HostPort master, MasterChange change, String problem) {
+        String name = settings.nameOf(master);
+        String displayName = name.equals(master.toString()) ? name : name + " (" + master + ")";
+        return loop.commit(timestampMillis ->
+                new FleetEntries.MasterChanged(displayName, change, problem, actor, reason, timestampMillis));
+    }
+
+    private static CommandResult accepted(
+            HostPort master, MasterChange change, @Nullable Long index, @Nullable Throwable auditError) {
+        String message = "master " + master + " " + change.description();
+        if (auditError != null) {
+            return new CommandResult(true, message + ", but the switch log lacks it: " + auditError.getMessage(), 0, 0);
+        }
+        return new CommandResult(true, message, 0, index == null ? 0 : index);
+    }
+
+    private static CommandResult rejected(HostPort master, Throwable failure) {
+        return new CommandResult(false, "master " + master + ": " + failure.getMessage(), 0, 0);
+    }
+}

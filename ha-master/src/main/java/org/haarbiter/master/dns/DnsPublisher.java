@@ -1,0 +1,621 @@
+package org.haarbiter.master.dns;
+
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.IntToLongFunction;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DnsProvider;
+import org.haarbiter.dns.PublishOutcome;
+import org.haarbiter.dns.VerificationResult;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Publishes each group's wanted names, and keeps at it until every authoritative server shows them. Never delays a decision: it
+ * has threads of its own. Only a leader publishes names.
+ *
+ * <p>Work that comes up while a thread is free starts at once. Work that comes up while all threads are busy goes in one batch
+ * with the next free thread. So a storm of switches costs the DNS servers a few messages, and no update waits for a batch to fill.
+ * A server that doesn't answer holds up read-backs only: one thread is kept for updates.
+ */
+public final class DnsPublisher implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(DnsPublisher.class);
+    private static final int THREADS = 4;
+
+    /** The most groups in one batch: as many as can all be read back within the usual limit. */
+    private static final int MAX_BATCH_SIZE = 500;
+
+    private static final long MIN_RETRY_MILLIS = 20;
+    private static final long MAX_RETRY_MILLIS = 2_000;
+
+    /**
+     * The number of differing read-backs in a row after which the update is sent again. Mostly a read-back differs only because a
+     * secondary is still catching up.
+     */
+    private static final int READS_BEFORE_RESEND = 8;
+
+    /**
+     * The status of one group's names.
+     *
+     * @param timestampMillis when it was found
+     */
+    public record PublishStatus(
+            DesiredRecords desired,
+            boolean served,
+            String detail,
+            List<VerificationResult> results,
+            long timestampMillis) {
+        PublishStatus(DesiredRecords desired, boolean served, String detail, List<VerificationResult> results) {
+            this(desired, served, detail, results, System.currentTimeMillis());
+        }
+        /** Copies the readings. */
+        public PublishStatus {
+            results = List.copyOf(results);
+        }
+
+        /** The names that must not exist and that no server shows. Empty until all servers serve the wanted names. */
+        public SortedSet<String> removedNames() {
+            TreeSet<String> removedNames = new TreeSet<>();
+            for (DesiredRecords.AddressName name : desired.names()) {
+                if (served && name.addresses().isEmpty()) {
+                    removedNames.add(name.name());
+                }
+            }
+            return removedNames;
+        }
+    }
+
+    /** A listener that is told whenever a group's status changes, on one of the publisher's threads. */
+    @FunctionalInterface
+    public interface Listener {
+        /** The status is new. */
+        void onStatusChanged(PublishStatus status);
+    }
+
+    /** The next step for a group; the first constant is the most urgent. */
+    private enum Step {
+        UPDATE,
+        /** Reads the names back until every server shows an update. */
+        READ,
+        /** Checks names that were served when last seen. */
+        CHECK
+    }
+
+    private enum TaskState {
+        RESTS,
+        /** The work waits for a retry. */
+        WAITS,
+        DUE,
+        UNDER_WAY
+    }
+
+    /** The publishing state of one group. Guarded by the lock on the map of all works. */
+    private static final class Task {
+        final String group;
+        DesiredRecords desired;
+        TaskState state = TaskState.RESTS;
+
+        /** The number of the newest wait; the end of an older wait is ignored. */
+        int retryId;
+
+        int failures;
+        List<Problem> warnings = List.of();
+        boolean published;
+
+        /** The newer epoch for which the zone rejected the last update; 0 if it did not. */
+        long newerEpoch;
+
+        @Nullable
+        PublishStatus status;
+
+        Task(DesiredRecords desired) {
+            this.group = desired.group();
+            this.desired = desired;
+        }
+    }
+
+    /** The names that were wanted for a group when a thread began to work on it. */
+    private record Attempt(Task runWorker, DesiredRecords desired) {}
+
+    /** Attempts at one step; none means that nothing is due. */
+    private record Batch(Step step, List<Attempt> attempts) {
+        List<DesiredRecords> desired() {
+            return attempts.stream().map(Attempt::desired).toList();
+        }
+    }
+
+    private final DnsProvider provider;
+    private final Duration timeout;
+    private final Listener listener;
+    private final IntToLongFunction retryMillis;
+    private final ExecutorService workers;
+    private final ScheduledExecutorService timer;
+    private final ExecutorService checker;
+    private final TreeMap<String, Task> tasks = new TreeMap<>();
+
+    /**
+     * The queue of due work for each step; a work is in one queue at most, and only once. Guarded by {@code tasks}, as are the fields
+     * below.
+     */
+    private final EnumMap<Step, ArrayDeque<Task>> queues = new EnumMap<>(Step.class);
+
+    private final EnumMap<Step, Integer> busyWorkers = new EnumMap<>(Step.class);
+    private int idleWorkers = THREADS;
+
+    /** For each server, the number of groups whose names it doesn't show. */
+    private final TreeMap<String, Integer> behindByServer = new TreeMap<>();
+
+    /**
+     * Publishes nothing yet.
+     *
+     * @param timeout the time limit for each update and each read-back
+     * @param verifyIntervalMillis how often names that are served are read back again
+     */
+    public DnsPublisher(DnsProvider provider, Duration timeout, long verifyIntervalMillis, Listener listener) {
+        this(provider, timeout, verifyIntervalMillis, listener, DnsPublisher::backoffMillis);
+    }
+
+    /** For tests: {@code retryMillis} maps the number of consecutive failures, at least 1, to the delay before the next attempt. */
+    DnsPublisher(
+            DnsProvider provider,
+            Duration timeout,
+            long verifyIntervalMillis,
+            Listener listener,
+            IntToLongFunction retryMillis) {
+        this.retryMillis = retryMillis;
+        this.provider = provider;
+        this.timeout = timeout;
+        this.listener = listener;
+        this.workers = Executors.newFixedThreadPool(THREADS, task -> daemon(task, "names"));
+        this.timer = Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "names-timer"));
+        this.checker = Executors.newSingleThreadExecutor(task -> daemon(task, "names-checker"));
+        timer.scheduleWithFixedDelay(
+                this::verifyAll, verifyIntervalMillis, verifyIntervalMillis, TimeUnit.MILLISECONDS);
+    }
+
+    private static long backoffMillis(int failures) {
+        return Math.min(MAX_RETRY_MILLIS, MIN_RETRY_MILLIS << Math.min(10, failures - 1));
+    }
+
+    private static Thread daemon(Runnable runnable, String name) {
+        Thread thread = new Thread(runnable, name);
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    /** Sets the names that shall be served from now on. Returns at once; the same names again change nothing. */
+    public void publish(DesiredRecords desired) {
+        synchronized (tasks) {
+            Task task = tasks.get(desired.group());
+            if (task == null) {
+                task = new Task(desired);
+                tasks.put(desired.group(), task);
+            } else if (task.desired.equals(desired)) {
+                return;
+            }
+            task.desired = desired;
+            task.failures = 0;
+            task.published = false;
+            if (task.state != TaskState.UNDER_WAY) {
+                enqueue(task, Step.UPDATE);
+            }
+        }
+    }
+
+    /**
+     * Sends a group's names again, whatever the servers showed last, and reads them back.
+     *
+     * @param group empty for all
+     * @return how many groups' names go out
+     */
+    public int repair(String group) {
+        int sent = 0;
+        synchronized (tasks) {
+            for (Task task : tasks.values()) {
+                if (group.isEmpty() || group.equals(task.group)) {
+                    task.published = false;
+                    task.failures = 0;
+                    if (task.state != TaskState.UNDER_WAY) {
+                        enqueue(task, Step.UPDATE);
+                    }
+                    sent++;
+                }
+            }
+        }
+        return sent;
+    }
+
+    /**
+     * The epochs for which the zone rejects updates because they are newer than the log's, by group.
+     *
+     * @param group empty for all
+     */
+    public SortedMap<String, Long> newerEpochs(String group) {
+        TreeMap<String, Long> newer = new TreeMap<>();
+        synchronized (tasks) {
+            for (Task task : tasks.values()) {
+                if (task.newerEpoch > task.desired.epoch() && (group.isEmpty() || group.equals(task.group))) {
+                    newer.put(task.group, task.newerEpoch);
+                }
+            }
+        }
+        return newer;
+    }
+
+    /**
+     * Reads the names back from all servers now.
+     *
+     * @param group the group's name; empty for all groups
+     * @return completes when the statuses are newer than this call
+     */
+    public CompletableFuture<Void> verifyNow(String group) {
+        return CompletableFuture.runAsync(
+                () -> {
+                    Map<Task, DesiredRecords> requested = currentDesired(group);
+                    var results = provider.readBack(List.copyOf(requested.values()), timeout)
+                            .iterator();
+                    requested.forEach((task, desired) -> {
+                        PublishStatus status = toStatus(desired, results.next());
+                        synchronized (tasks) {
+                            if (tasks.get(desired.group()) == task && task.desired.equals(desired)) {
+                                setStatus(task, status);
+                            }
+                        }
+                    });
+                },
+                checker);
+    }
+
+    private Map<Task, DesiredRecords> currentDesired(String group) {
+        Map<Task, DesiredRecords> desired = new LinkedHashMap<>();
+        synchronized (tasks) {
+            tasks.forEach((name, task) -> {
+                if (group.isEmpty() || group.equals(name)) {
+                    desired.put(task, task.desired);
+                }
+            });
+        }
+        return desired;
+    }
+
+    private static PublishStatus toStatus(DesiredRecords desired, List<VerificationResult> results) {
+        boolean served =
+                !results.isEmpty() && results.stream().allMatch(r -> r.state() == VerificationResult.State.MATCHES);
+        return new PublishStatus(desired, served, served ? "" : firstProblem(results), results);
+    }
+
+    /** Stops keeping a group's names: the group was removed, and its names are gone. */
+    public void remove(String group) {
+        synchronized (tasks) {
+            Task task = tasks.remove(group);
+            if (task != null) {
+                setStatus(task, null);
+            }
+            if (task != null && task.state == TaskState.DUE) {
+                queues.values().forEach(queue -> queue.remove(task));
+            }
+        }
+    }
+
+    /** Stops keeping the names of all groups, since this master doesn't lead. */
+    public void removeAll() {
+        synchronized (tasks) {
+            tasks.clear();
+            behindByServer.clear();
+            queues.values().forEach(ArrayDeque::clear);
+        }
+    }
+
+    /** The name of the provider that keeps the zone, for operators. */
+    public String provider() {
+        return provider.name();
+    }
+
+    /** The status of one group's names; null before the first attempt to publish them. */
+    public @Nullable PublishStatus status(String group) {
+        synchronized (tasks) {
+            Task task = tasks.get(group);
+            return task == null ? null : task.status;
+        }
+    }
+
+    /** For each authoritative server, the number of groups whose names it didn't show as wanted when last seen. */
+    public SortedMap<String, Integer> behindByServer() {
+        synchronized (tasks) {
+            return new TreeMap<>(behindByServer);
+        }
+    }
+
+    /** Sets a group's status, and keeps {@link #behindByServer} true. Holds the lock. */
+    private void setStatus(Task task, @Nullable PublishStatus status) {
+        adjustBehind(task.status, -1);
+        task.status = status;
+        adjustBehind(status, 1);
+    }
+
+    private void adjustBehind(@Nullable PublishStatus status, int sign) {
+        for (VerificationResult result : status == null ? List.<VerificationResult>of() : status.results()) {
+            behindByServer.merge(
+                    result.server(), result.state() == VerificationResult.State.MATCHES ? 0 : sign, Integer::sum);
+        }
+    }
+
+    /** The future obstacles that the newest regular check of a group's names found. */
+    public List<Problem> warnings(String group) {
+        synchronized (tasks) {
+            Task task = tasks.get(group);
+            return task == null ? List.of() : task.warnings;
+        }
+    }
+
+    /** Moves the work from its present place into the queue for this step. The caller holds the lock. */
+    private void enqueue(Task task, Step step) {
+        if (task.state == TaskState.DUE) {
+            queues.values().forEach(queue -> queue.remove(task));
+        }
+        task.state = TaskState.DUE;
+        task.retryId++;
+        queue(step).add(task);
+        if (idleWorkers > 0) {
+            idleWorkers--;
+            workers.execute(this::runWorker);
+        }
+    }
+
+    private ArrayDeque<Task> queue(Step step) {
+        return queues.computeIfAbsent(step, s -> new ArrayDeque<>());
+    }
+
+    private int busyWorkers(Step step) {
+        return busyWorkers.getOrDefault(step, 0);
+    }
+
+    /** Puts the work into a queue after a delay. The caller holds the lock. */
+    private void scheduleRetry(Task task, long millis) {
+        task.state = TaskState.WAITS;
+        int retryId = ++task.retryId;
+        timer.schedule(
+                () -> {
+                    synchronized (tasks) {
+                        if (tasks.get(task.group) == task && task.retryId == retryId) {
+                            enqueue(task, task.published ? Step.READ : Step.UPDATE);
+                        }
+                    }
+                },
+                millis,
+                TimeUnit.MILLISECONDS);
+    }
+
+    private void runWorker() {
+        for (Batch batch = nextBatch(); !batch.attempts().isEmpty(); batch = nextBatch()) {
+            if (batch.step() == Step.UPDATE) {
+                update(batch);
+            } else {
+                readBack(batch);
+            }
+            synchronized (tasks) {
+                busyWorkers.merge(batch.step(), -1, Integer::sum);
+            }
+        }
+    }
+
+    /** Takes the most urgent batch that is due and allowed. If there is none, the thread counts as idle, and ends. */
+    private Batch nextBatch() {
+        synchronized (tasks) {
+            for (Step step : Step.values()) {
+                List<Attempt> attempts = new ArrayList<>();
+                while (canStart(step) && !queue(step).isEmpty() && attempts.size() < MAX_BATCH_SIZE) {
+                    Task task = queue(step).remove();
+                    task.state = TaskState.UNDER_WAY;
+                    attempts.add(new Attempt(task, task.desired));
+                }
+                if (!attempts.isEmpty()) {
+                    busyWorkers.merge(step, 1, Integer::sum);
+                    return new Batch(step, attempts);
+                }
+            }
+            idleWorkers++;
+            return new Batch(Step.UPDATE, List.of());
+        }
+    }
+
+    /** True if a thread may take this step now. Otherwise a thread that is busy with a similar step takes it up once it is done. */
+    private boolean canStart(Step step) {
+        return switch (step) {
+            case UPDATE -> true;
+            case READ -> busyWorkers(Step.READ) + busyWorkers(Step.CHECK) < THREADS - 1;
+            case CHECK ->
+                busyWorkers(Step.READ) + busyWorkers(Step.CHECK) < THREADS - 1 && busyWorkers(Step.CHECK) == 0;
+        };
+    }
+
+    private void update(Batch batch) {
+        List<PublishOutcome> outcomes;
+        try {
+            outcomes = provider.publish(batch.desired(), timeout);
+        } catch (RuntimeException e) {
+            onProviderError(batch, e);
+            return;
+        }
+        for (int i = 0; i < outcomes.size(); i++) {
+            Attempt attempt = batch.attempts().get(i);
+            PublishOutcome outcome = outcomes.get(i);
+            synchronized (tasks) {
+                attempt.runWorker().newerEpoch = outcome.newerEpoch();
+            }
+            if (outcome.result() == PublishOutcome.Result.PUBLISHED) {
+                onPublished(attempt);
+            } else {
+                finish(
+                        attempt,
+                        Step.UPDATE,
+                        new PublishStatus(attempt.desired(), false, outcome.detail(), List.of()),
+                        false,
+                        outcome.result() != PublishOutcome.Result.NEWER_EPOCH);
+            }
+        }
+    }
+
+    private void onPublished(Attempt attempt) {
+        Task task = attempt.runWorker();
+        synchronized (tasks) {
+            if (tasks.get(task.group) == task) {
+                task.published = task.desired.equals(attempt.desired());
+                enqueue(task, task.published ? Step.READ : Step.UPDATE);
+            }
+        }
+    }
+
+    private void readBack(Batch batch) {
+        List<List<VerificationResult>> allResults;
+        try {
+            allResults = provider.readBack(batch.desired(), timeout);
+        } catch (RuntimeException e) {
+            onProviderError(batch, e);
+            return;
+        }
+        for (int i = 0; i < allResults.size(); i++) {
+            Attempt attempt = batch.attempts().get(i);
+            List<VerificationResult> results = allResults.get(i);
+            boolean differs = results.stream().anyMatch(r -> r.state() == VerificationResult.State.DIFFERS);
+            finish(
+                    attempt,
+                    batch.step(),
+                    toStatus(attempt.desired(), results),
+                    !differs || !isResendDue(attempt.runWorker()),
+                    true);
+        }
+    }
+
+    private void onProviderError(Batch batch, RuntimeException error) {
+        LOG.error(
+                "names of {} group(s) can't be published or read back",
+                batch.attempts().size(),
+                error);
+        for (Attempt attempt : batch.attempts()) {
+            String message = "a fault in the DNS provider: " + error;
+            finish(
+                    attempt,
+                    batch.step(),
+                    new PublishStatus(attempt.desired(), false, message, List.of()),
+                    batch.step() != Step.UPDATE,
+                    true);
+        }
+    }
+
+    private boolean isResendDue(Task task) {
+        synchronized (tasks) {
+            return task.failures % READS_BEFORE_RESEND == READS_BEFORE_RESEND - 1;
+        }
+    }
+
+    private void finish(Attempt attempt, Step step, PublishStatus status, boolean published, boolean retry) {
+        Task task = attempt.runWorker();
+        boolean changed;
+        synchronized (tasks) {
+            if (tasks.get(task.group) != task) {
+                return;
+            }
+            changed = !status.equals(task.status);
+            setStatus(task, status);
+            task.state = TaskState.RESTS;
+            if (!task.desired.equals(attempt.desired())) {
+                enqueue(task, Step.UPDATE);
+            } else {
+                task.published = published;
+                if (status.served()) {
+                    task.failures = 0;
+                } else if (retry) {
+                    task.failures++;
+                    scheduleRetry(task, retryMillis.applyAsLong(task.failures));
+                }
+            }
+        }
+        if (changed) {
+            if (!status.served()) {
+                LOG.warn(
+                        "names of group {} at epoch {} aren't served everywhere: {}",
+                        task.group,
+                        status.desired().epoch(),
+                        status.detail());
+            }
+            try {
+                listener.onStatusChanged(status);
+            } catch (RuntimeException e) {
+                LOG.error("nobody was told how it stands with the names of group {}", task.group, e);
+            }
+        }
+        if (step == Step.CHECK && status.served()) {
+            checker.execute(() -> checkWarnings(task, attempt.desired()));
+        }
+    }
+
+    /**
+     * Asks the provider for warnings, after a regular read-back of served names. Runs on a thread of its own, since it must not delay a
+     * switch's update.
+     */
+    private void checkWarnings(Task task, DesiredRecords desired) {
+        synchronized (tasks) {
+            if (tasks.get(task.group) != task || !task.desired.equals(desired)) {
+                return;
+            }
+        }
+        List<Problem> warnings;
+        try {
+            warnings = provider.warnings(desired, timeout);
+        } catch (RuntimeException e) {
+            LOG.error("the DNS of group {} can't be checked", task.group, e);
+            warnings = List.of(DnsProvider.checkFailed(e.toString()));
+        }
+        synchronized (tasks) {
+            if (!warnings.equals(task.warnings)) {
+                warnings.forEach(warning -> LOG.warn("names of group {}: {}", task.group, warning));
+            }
+            task.warnings = warnings;
+        }
+    }
+
+    private static String firstProblem(List<VerificationResult> results) {
+        for (VerificationResult result : results) {
+            if (result.state() != VerificationResult.State.MATCHES) {
+                return result.server() + ": " + result.detail();
+            }
+        }
+        return "no authoritative server is configured";
+    }
+
+    /** Queues a check of all served names. Somebody may have changed the zone by hand, or a secondary may have fallen behind. */
+    private void verifyAll() {
+        synchronized (tasks) {
+            for (Task task : tasks.values()) {
+                if (task.state == TaskState.RESTS && task.status != null && task.status.served()) {
+                    enqueue(task, Step.CHECK);
+                }
+            }
+        }
+    }
+
+    /** Ends the threads; the zone stays as it is. */
+    @Override
+    public void close() {
+        timer.shutdownNow();
+        workers.shutdownNow();
+        checker.shutdownNow();
+    }
+}

@@ -1,0 +1,139 @@
+package org.haarbiter.master.hooks;
+
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.function.LongFunction;
+import java.util.stream.Collectors;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.LogEntry;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the hooks that the state says are due, while this master leads, on threads of its own. Several hooks run at once, but
+ * those of one group run one after the other. Waiting hooks are kept in the state, not here, so nothing grows. A hook whose end
+ * didn't reach the log is run again by the next leader: each hook is run at least once.
+ */
+public final class HookRunner implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(HookRunner.class);
+    private static final int MAX_CONCURRENT = 8;
+    private static final int MAX_QUOTED_CHARS = 300;
+
+    /** A listener that is told how a hook ended. Called on any thread. */
+    public interface Listener {
+        /**
+         * The hook before a switch has ended.
+         *
+         * @param startIndex the index of the log entry with which the switch, or its preparation, began
+         * @param veto why a planned switch must not go on; empty if it may go on
+         */
+        void onBeforeHookFinished(String group, long startIndex, String veto);
+
+        /** Commits the entry, which is made from the wall clock's time. */
+        void commit(LongFunction<LogEntry> entry);
+    }
+
+    private final HookSettings settings;
+    private final Listener listener;
+    private final ExecutorService executor = Executors.newFixedThreadPool(MAX_CONCURRENT, task -> {
+        Thread thread = new Thread(task, "hook");
+        thread.setDaemon(true);
+        return thread;
+    });
+    private final TreeSet<String> busyGroups = new TreeSet<>();
+
+    /** The hooks that this leader has begun, each as the index of the entry that made it due. */
+    private final TreeSet<Long> startedIndexes = new TreeSet<>();
+
+    private boolean isLeader;
+    private boolean hookFinished;
+    private @Nullable List<AuditEvent> lastSeenEvents;
+
+    /** Runs no hook before this master leads. */
+    public HookRunner(HookSettings settings, Listener listener) {
+        this.settings = settings;
+        this.listener = listener;
+    }
+
+    /** This master leads from here on, or no longer. */
+    public synchronized void setLeader(boolean leader) {
+        isLeader = leader;
+        startedIndexes.clear();
+        lastSeenEvents = null;
+    }
+
+    /** Starts the hooks that are due, as far as there is room. Returns at once; cheap if nothing has changed. */
+    public synchronized void startDueHooks(ClusterState state) {
+        if (!isLeader || (lastSeenEvents == state.recentEvents() && !hookFinished)) {
+            return;
+        }
+        lastSeenEvents = state.recentEvents();
+        hookFinished = false;
+        List<HookCall> due = HookCall.due(state.groups().values());
+        due.sort(Comparator.comparingLong(HookCall::index));
+        startedIndexes.retainAll(due.stream().map(HookCall::index).collect(Collectors.toSet()));
+        for (HookCall call : due) {
+            if (program(call) != null
+                    && !startedIndexes.contains(call.index())
+                    && busyGroups.size() < MAX_CONCURRENT
+                    && busyGroups.add(call.group().name())) {
+                startedIndexes.add(call.index());
+                executor.execute(() -> run(call));
+            }
+        }
+    }
+
+    private @Nullable Path program(HookCall call) {
+        return call.isBefore() ? settings.before() : settings.after();
+    }
+
+    private void run(HookCall call) {
+        Path program = program(call);
+        try {
+            if (program != null) {
+                reportResult(call, program, HookProcess.run(program, call.environment(), settings.timeoutMillis()));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // this master stops; the next leader runs it again
+        } finally {
+            synchronized (this) {
+                busyGroups.remove(call.group().name());
+                hookFinished = true;
+            }
+        }
+    }
+
+    private void reportResult(HookCall call, Path program, HookProcess.Result result) {
+        boolean succeeded = result.problem().isEmpty();
+        String lastLines = result.output().replace("\n", " | ");
+        String text = "the hook " + call.hookName() + " the switch, " + program + ", "
+                + (succeeded ? "ended well after " + result.durationMillis() + " ms" : result.problem())
+                + (lastLines.isEmpty()
+                        ? ""
+                        : ": " + lastLines.substring(Math.max(0, lastLines.length() - MAX_QUOTED_CHARS)));
+        String group = call.group().name();
+        LOG.info("group {}, epoch {}: {}", group, call.switchInfo().epoch(), text);
+        if (call.isBefore()) {
+            listener.onBeforeHookFinished(group, call.index(), succeeded || !settings.veto() ? "" : "vetoed: " + text);
+        }
+        TreeMap<String, String> details = new TreeMap<>();
+        details.put("exit_code", Integer.toString(result.exitCode()));
+        details.put("millis", Long.toString(result.durationMillis()));
+        details.put("output", result.output());
+        details.put("output_quoted", Boolean.toString(lastLines.length() <= MAX_QUOTED_CHARS));
+        listener.commit(timestampMillis -> call.toLogEntry(text, details, timestampMillis));
+    }
+
+    /** Kills the running hooks. */
+    @Override
+    public void close() {
+        executor.shutdownNow();
+    }
+}

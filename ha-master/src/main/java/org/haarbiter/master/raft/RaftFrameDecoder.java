@@ -1,0 +1,120 @@
+package org.haarbiter.master.raft;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufInputStream;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.codec.CorruptedFrameException;
+import io.netty.handler.codec.TooLongFrameException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.common.protocol.FormatVersion;
+
+/**
+ * Reads frames: a length of four bytes, the number of a {@link PeerMessage}, the call, and the message as protobuf. The
+ * side that accepted the connection first reads a greeting: a length, the word {@code HARAFT} with the format version, and the
+ * cluster's group id. Whatever doesn't fit ends the connection before anything is made of it: a length is checked before a byte is kept
+ * for it, a kind before its body is looked at.
+ */
+final class RaftFrameDecoder extends ByteToMessageDecoder {
+    static final String GREETING = "HARAFT" + FormatVersion.CURRENT + " ";
+    private static final Pattern ANY_GREETING = Pattern.compile("HARAFT([0-9]{1,9}) (.*)", Pattern.DOTALL);
+    private static final int MAX_GREETING_BYTES = 128;
+
+    private final String groupId;
+    private final boolean expectsRequests;
+    private boolean greeted;
+    private boolean discarding;
+
+    /** The peer greeted with another format version. The decoder discards all further input. */
+    static final class VersionMismatchException extends CorruptedFrameException {
+        private static final long serialVersionUID = 1L;
+
+        VersionMismatchException(int found) {
+            super(FormatVersion.peerMismatch("the other master", found));
+        }
+    }
+
+    private RaftFrameDecoder(String groupId, boolean expectsRequests, boolean greeted) {
+        this.groupId = groupId;
+        this.expectsRequests = expectsRequests;
+        this.greeted = greeted;
+    }
+
+    /** A decoder for an accepted connection: it reads a greeting of this group, then requests. */
+    static RaftFrameDecoder forRequests(String groupId) {
+        return new RaftFrameDecoder(groupId, true, false);
+    }
+
+    /** A decoder for a connection that this node made: it reads answers only. */
+    static RaftFrameDecoder forResponses(String groupId) {
+        return new RaftFrameDecoder(groupId, false, true);
+    }
+
+    boolean greeted() {
+        return greeted;
+    }
+
+    @Override
+    protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws Exception {
+        if (discarding) {
+            in.skipBytes(in.readableBytes());
+        }
+        if (in.readableBytes() < Integer.BYTES) {
+            return;
+        }
+        int length = in.getInt(in.readerIndex());
+        int maxLength = greeted ? RaftFrame.MAX_BYTES : MAX_GREETING_BYTES;
+        int minLength = greeted ? RaftFrame.HEADER_BYTES : 1;
+        if (length < minLength || length > maxLength) {
+            throw new TooLongFrameException(
+                    "a frame says it has " + length + " bytes (must be " + minLength + " to " + maxLength + ")");
+        }
+        if (in.readableBytes() < Integer.BYTES + length) {
+            return;
+        }
+        in.skipBytes(Integer.BYTES);
+        ByteBuf body = in.readSlice(length);
+        if (greeted) {
+            out.add(decodeFrame(body));
+        } else {
+            checkGreeting(body.toString(StandardCharsets.UTF_8));
+        }
+    }
+
+    private void checkGreeting(String text) {
+        Matcher greeting = ANY_GREETING.matcher(text);
+        if (!greeting.matches()) {
+            throw new CorruptedFrameException("the greeting is not that of a master");
+        }
+        int version = Integer.parseInt(greeting.group(1));
+        if (version != FormatVersion.CURRENT) {
+            discarding = true;
+            throw new VersionMismatchException(version);
+        }
+        String peerGroupId = greeting.group(2);
+        if (!peerGroupId.equals(groupId)) {
+            throw new CorruptedFrameException(
+                    "the peer belongs to cluster '" + peerGroupId + "' (must be '" + groupId + "')");
+        }
+        greeted = true;
+    }
+
+    private RaftFrame decodeFrame(ByteBuf body) throws IOException {
+        int number = body.readUnsignedByte();
+        PeerMessage kind = PeerMessage.fromNumber(number);
+        if (kind == null || kind.isRequest() != expectsRequests) {
+            throw new CorruptedFrameException("message kind " + number + " is not taken on this connection");
+        }
+        long callId = body.readLong();
+        try (ByteBufInputStream stream = new ByteBufInputStream(body)) {
+            return new RaftFrame(kind, callId, kind.parse(stream));
+        } catch (InvalidProtocolBufferException e) {
+            throw new CorruptedFrameException("a message of kind " + kind + " can't be read", e);
+        }
+    }
+}

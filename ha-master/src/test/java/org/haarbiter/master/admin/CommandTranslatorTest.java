@@ -1,0 +1,61 @@
+package org.haarbiter.master.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.lang.reflect.RecordComponent;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.TreeMap;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AdminCommandBinder;
+import org.junit.jupiter.api.Test;
+
+class CommandTranslatorTest {
+    /** What each field of the acts may hold. */
+    private static final Map<String, String> SAMPLES = new TreeMap<>(Map.of(
+            "site", "{\"name\":\"north\",\"parallel\":4}",
+            "changes", "[{\"member\":\"x\",\"from\":\"a:1\",\"to\":\"b:1\"}]",
+            "policy", "{\"priority\":3}",
+            "expected", "{\"engine\":\"mysql\",\"positionKind\":\"mysql_gtid\",\"members\":[\"10.0.0.1:3306\"]}",
+            "trafficClass", "{\"name\":\"reports\",\"follows\":\"replicas\",\"pins\":[],\"fallBack\":\"\"}",
+            "endpoints",
+                    "{\"ttlSeconds\":5,\"mode\":\"all\",\"minHealthy\":0,\"check\":{\"kind\":\"tcp\",\"port\":80,\"path\":\"\","
+                            + "\"host\":\"\",\"expectedStatus\":0,\"expectedBody\":\"\",\"trusted\":false,\"intervalMillis\":1000,"
+                            + "\"timeoutMillis\":500,\"rise\":1,\"fall\":1},\"loads\":{},\"endpoints\":{\"a\":{\"address\":\"10.0.0.1\","
+                            + "\"site\":\"\",\"weight\":1,\"order\":0,\"capacity\":0}}}"));
+
+    /** Of every act that there is; whoever adds one and forgets this finds it here. */
+    @Test
+    void translatesEveryCommandExceptMasterAndDnsRepairCommands() throws Exception {
+        ObjectMapper json = new ObjectMapper();
+        for (Map.Entry<String, Class<? extends AdminCommand>> entry :
+                AdminCommandBinder.typesByAction().entrySet()) {
+            ObjectNode request = json.createObjectNode().put(AdminCommandBinder.ACTION, entry.getKey());
+            for (RecordComponent component : entry.getValue().getRecordComponents()) {
+                String name = component.getName();
+                if (component.getType() == String.class) {
+                    request.put(name, "x");
+                } else if (name.equals("records")) {
+                    request.set(
+                            name,
+                            json.readTree("{\"name\":\"www\",\"type\":\"A\",\"values\":"
+                                    + (entry.getKey().startsWith("set") ? "[\"10.0.0.1\"]}" : "[]}")));
+                } else if (SAMPLES.containsKey(name)) {
+                    request.set(name, json.readTree(SAMPLES.get(name)));
+                }
+            }
+            if (Arrays.asList("pause", "resume").contains(entry.getKey())) {
+                request.remove("site");
+            }
+            AdminCommand command = AdminCommandBinder.read(request);
+            assertThat(command).isInstanceOf(entry.getValue());
+            if (!(command instanceof AdminCommand.MasterScoped) && !(command instanceof AdminCommand.RepairDns)) {
+                assertThat(CommandTranslator.translate(command).reason())
+                        .as(entry.getKey())
+                        .isEqualTo("x");
+            }
+        }
+    }
+}

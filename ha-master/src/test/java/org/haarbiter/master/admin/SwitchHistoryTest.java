@@ -1,0 +1,93 @@
+package org.haarbiter.master.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.LongStream;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.junit.jupiter.api.Test;
+
+/** Masters keep the newest entries in a small heap, and a viewer may ask for all of them at once. */
+class SwitchHistoryTest {
+    private static final MasterInfo MASTER_INFO = new MasterInfo(
+            "c",
+            "m1",
+            "m1",
+            1,
+            1,
+            List.of(),
+            new MastersView.Timestamps(0, 0),
+            MasterInfo.Zone.NONE,
+            group -> null,
+            group -> List.of(),
+            List.of());
+
+    private static AuditEvent event(long index, String kind) {
+        String position = "x".repeat(200_000);
+        return new AuditEvent(
+                index,
+                index,
+                "orders",
+                index,
+                kind,
+                "arbiter",
+                position,
+                new TreeMap<>(Map.of("up_to", position, "saw_a", position, "sealed_micros", "1234567")));
+    }
+
+    private static int length(EventView event) {
+        return event.text().length()
+                + event.details().values().stream().mapToInt(String::length).sum();
+    }
+
+    private static AuditLogView queryLog(String kind) throws AdminException {
+        List<AuditEvent> history = LongStream.rangeClosed(1, ClusterState.MAX_RECENT_EVENTS)
+                .mapToObj(index -> event(index, kind))
+                .toList();
+        return SwitchHistory.query(
+                history,
+                ClusterState.empty(),
+                MASTER_INFO,
+                new AdminBackend.LogQuery(null, 0, 1_000, 0, 0, Long.MAX_VALUE, null, null, null));
+    }
+
+    @Test
+    void truncatesLongTextButKeepsNumericDetails() {
+        AuditEvent event = event(1, "switch-started");
+        assertThat(event.text()).hasSizeBetween(1_000, 10_000).endsWith("x...");
+        assertThat(event.details().get("up_to")).hasSizeLessThan(10_000);
+        assertThat(event.details()).containsEntry("sealed_micros", "1234567");
+    }
+
+    @Test
+    void oversizedResponseKeepsNewestSwitchesAndFlagsMore() throws Exception {
+        AuditLogView log = queryLog("switch-started");
+        assertThat(log.more()).isTrue();
+        assertThat(log.switches().get(0).epoch()).isEqualTo(ClusterState.MAX_RECENT_EVENTS);
+        assertThat(log.switches().stream()
+                        .flatMap(view -> view.events().stream())
+                        .mapToInt(SwitchHistoryTest::length)
+                        .sum())
+                .isBetween(900_000, 1_100_000);
+    }
+
+    @Test
+    void oversizedResponseKeepsNewestOtherEvents() throws Exception {
+        List<EventView> events = queryLog("member-joined").events();
+        assertThat(events.get(0).index()).isEqualTo(ClusterState.MAX_RECENT_EVENTS);
+        assertThat(events.stream().mapToInt(SwitchHistoryTest::length).sum()).isBetween(900_000, 1_100_000);
+    }
+
+    @Test
+    void truncatedLogReportsCutoffAndOmitsPartialSwitches() throws Exception {
+        AuditLogView log = queryLog("names-published");
+        assertThat(log.switches()).isEmpty();
+        assertThat(log.cutWallMillis()).isEqualTo(1);
+    }
+}

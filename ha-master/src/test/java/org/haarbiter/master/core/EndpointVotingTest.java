@@ -1,0 +1,374 @@
+package org.haarbiter.master.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.Command.EndpointAction;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.CheckedEndpoint;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.EndpointGroupFixture;
+import org.haarbiter.master.core.state.Invariants;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.StaticRecords;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** A leader, m1 of three masters, and what they say of the endpoints a, b and c of the group web. */
+class EndpointVotingTest {
+    private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
+
+    private final Arbiter arbiter = new Arbiter(
+            new Timeouts(
+                    HEARTBEAT_TIMEOUT_MILLIS,
+                    400,
+                    10,
+                    100,
+                    new Timeouts.Waits(1000, 1000, 10_000),
+                    DefaultPolicies.of(Policy.LOSSLESS),
+                    QuorumLossPolicy.HOLD,
+                    MassFailureSettings.defaults(200),
+                    FailoverCooldown.NONE,
+                    10_000,
+                    HookTimeouts.NONE),
+            new Masters("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south"))),
+            0);
+    private long nowMillis;
+    private long index;
+
+    @BeforeEach
+    void setUp() {
+        arbiter.onLeaderStarted(1, nowNanos());
+        commit(submit(new Command.SetEndpoints(threeEndpoints().desired("web"), "ann", "new")));
+    }
+
+    private static EndpointGroupFixture threeEndpoints() {
+        return new EndpointGroupFixture().with("a").with("b").with("c");
+    }
+
+    private long nowNanos() {
+        return nowMillis * 1_000_000;
+    }
+
+    private CommandOutcome submit(Command command) {
+        return arbiter.submitCommand(command, nowNanos(), nowMillis);
+    }
+
+    private void commit(CommandOutcome outcome) {
+        assertThat(outcome.entry()).as(outcome.message()).isNotNull();
+        commit(Objects.requireNonNull(outcome.entry()));
+    }
+
+    private void commit(LogEntry entry) {
+        ClusterState before = arbiter.state();
+        ClusterState after = entry.applyTo(before, ++index);
+        assertThat(Invariants.findViolation(before, after, entry)).isNull();
+        assertThat(entry.group())
+                .as("never between a database and its decision")
+                .isEmpty();
+        arbiter.onApplied(after, nowNanos());
+        arbiter.onProposalEnded(entry.group());
+    }
+
+    private EndpointGroup webGroup() {
+        return Objects.requireNonNull(arbiter.state().endpoints().get("web"));
+    }
+
+    /** A master finds those healthy, and all others unhealthy. */
+    private void report(String master, String... healthy) {
+        report(master, webGroup().setIndex(), List.of(healthy), List.of("a", "b", "c"));
+    }
+
+    private void report(String master, long setIndex, List<String> healthy, List<String> checked) {
+        TreeMap<String, EndpointReport.CheckResult> findings = new TreeMap<>();
+        checked.forEach(endpoint -> findings.put(
+                endpoint,
+                new EndpointReport.CheckResult(
+                        healthy.contains(endpoint), healthy.contains(endpoint) ? "connected" : "refused")));
+        nowMillis++;
+        arbiter.recordEndpointReport(
+                master,
+                new EndpointReport(new TreeMap<>(Map.of("web", new EndpointReport.GroupFindings(setIndex, findings)))),
+                nowNanos());
+    }
+
+    private @Nullable LogEntry evaluate() {
+        return arbiter.evaluateEndpoints(nowNanos(), nowMillis);
+    }
+
+    private void evaluateAndCommit() {
+        commit(Objects.requireNonNull(evaluate(), "nothing is judged"));
+    }
+
+    private void markAllHealthy() {
+        report("m1", "a", "b", "c");
+        report("m2", "a", "b", "c");
+        evaluateAndCommit();
+        assertThat(webGroup().served()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void removedGroupIsDroppedOnceItsNameLeavesDns() {
+        commit(submit(new Command.RemoveEndpoints("web", "ann", "old")));
+        long removalIndex = index;
+        assertThat(arbiter.state().removedEndpoints()).containsExactly(Map.entry("web", removalIndex));
+        arbiter.onDnsVerified("web", removalIndex, new TreeSet<>(), nowNanos());
+        assertThat(evaluate()).as("it is there yet").isNull();
+        arbiter.onDnsVerified("web", removalIndex, new TreeSet<>(List.of("web")), nowNanos());
+        evaluateAndCommit();
+        assertThat(arbiter.state().removedEndpoints()).isEmpty();
+        assertThat(arbiter.groups()).isEmpty();
+        assertThat(evaluate()).isNull();
+    }
+
+    @Test
+    void majorityRemovesAndRestoresEndpoint() {
+        markAllHealthy();
+        report("m1", "a", "b");
+        assertThat(evaluate()).isNull();
+        report("m3", "a", "b");
+        evaluateAndCommit();
+        report("m2", "a", "b");
+        assertThat(webGroup().served()).containsExactly("a", "b");
+        AuditEvent event = arbiter.state()
+                .recentEvents()
+                .get(arbiter.state().recentEvents().size() - 1);
+        assertThat(event.kind()).isEqualTo("endpoints-judged");
+        assertThat(event.group()).isEqualTo("web");
+        assertThat(event.text())
+                .isEqualTo("endpoints: c is unhealthy (m1: refused; m3: refused), no clients are sent to it any more");
+        assertThat(arbiter.state().dnsIndex()).isEqualTo(event.index());
+
+        report("m1", "a", "b", "c");
+        assertThat(evaluate()).isNull();
+        report("m2", "a", "b", "c");
+        evaluateAndCommit();
+        assertThat(webGroup().served()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void partitionedMasterAloneChangesNothing() {
+        markAllHealthy();
+        report("m1");
+        assertThat(evaluate()).isNull();
+        report("m2", "a", "b", "c");
+        report("m3", "a", "b", "c");
+        assertThat(evaluate()).isNull();
+    }
+
+    @Test
+    void tiedVoteChangesNothing() {
+        markAllHealthy();
+        report("m1", "a", "b");
+        report("m2", "a", "b", "c");
+        assertThat(evaluate()).isNull();
+        assertThat(arbiter.findingsOf(webGroup(), "c", nowNanos()))
+                .containsEntry("m1", new EndpointReport.CheckResult(false, "refused"))
+                .containsEntry("m2", new EndpointReport.CheckResult(true, "connected"))
+                .containsEntry("m3", null);
+    }
+
+    @Test
+    void expiredVoteIsIgnored() {
+        markAllHealthy();
+        report("m3", "a", "b");
+        nowMillis += 2 * HEARTBEAT_TIMEOUT_MILLIS + 1;
+        report("m1", "a", "b");
+        assertThat(evaluate()).isNull();
+        report("m3", "a", "b");
+        evaluateAndCommit();
+        assertThat(webGroup().served()).containsExactly("a", "b");
+    }
+
+    @Test
+    void masterWithoutFindingAbstains() {
+        markAllHealthy();
+        report("m1", "a", "b");
+        report("m2", webGroup().setIndex(), List.of("a", "b"), List.of("a", "b"));
+        report("m3", webGroup().setIndex(), List.of(), List.of());
+        assertThat(evaluate()).isNull();
+    }
+
+    @Test
+    void votesOnPreviousGroupVersionAreIgnored() {
+        markAllHealthy();
+        long before = webGroup().setIndex();
+        commit(submit(new Command.SetEndpoints(threeEndpoints().minHealthy(2).desired("web"), "ann", "more")));
+        report("m1", before, List.of("a"), List.of("a", "b", "c"));
+        report("m2", before, List.of("a"), List.of("a", "b", "c"));
+        assertThat(evaluate()).isNull();
+    }
+
+    @Test
+    void entryForPreviousGroupVersionChangesNothing() {
+        markAllHealthy();
+        report("m1", "a", "b");
+        report("m2", "a", "b");
+        LogEntry staleEntry = Objects.requireNonNull(evaluate());
+        commit(submit(new Command.SetEndpoints(threeEndpoints().minHealthy(2).desired("web"), "ann", "more")));
+        ClusterState before = arbiter.state();
+        assertThat(staleEntry.applyTo(before, ++index)).isSameAs(before);
+    }
+
+    @Test
+    void newLeaderIgnoresVotesFromEarlierTerm() {
+        markAllHealthy();
+        report("m2", "a", "b");
+        report("m3", "a", "b");
+        arbiter.onLeaderStopped();
+        nowMillis += 5;
+        arbiter.onLeaderStarted(2, nowNanos());
+        assertThat(evaluate()).isNull();
+        report("m1", "a", "b");
+        assertThat(evaluate()).isNull();
+        report("m2", "a", "b");
+        evaluateAndCommit();
+        assertThat(webGroup().served()).containsExactly("a", "b");
+    }
+
+    @Test
+    void voteOfUnknownMasterIsIgnored() {
+        markAllHealthy();
+        report("m1", "a", "b");
+        report("m9", "a", "b");
+        assertThat(evaluate()).isNull();
+    }
+
+    @Test
+    void onlyOneHealthChangeIsPendingAtATime() {
+        markAllHealthy();
+        report("m1", "a", "b");
+        report("m2", "a", "b");
+        LogEntry first = Objects.requireNonNull(evaluate());
+        report("m1", "a");
+        report("m2", "a");
+        assertThat(evaluate()).isNull();
+        commit(first);
+        evaluateAndCommit();
+        assertThat(webGroup().served()).containsExactly("a");
+    }
+
+    @Test
+    void keepsServingWhenAllEndpointsFailAtOnce() {
+        markAllHealthy();
+        long dnsIndex = arbiter.state().dnsIndex();
+        report("m1");
+        report("m2");
+        report("m3");
+        evaluateAndCommit();
+        assertThat(webGroup().served()).containsExactly("a", "b", "c");
+        assertThat(arbiter.state().dnsIndex()).as("the name holds what it held").isEqualTo(dnsIndex);
+        AuditEvent event = arbiter.state()
+                .recentEvents()
+                .get(arbiter.state().recentEvents().size() - 1);
+        assertThat(event.text()).contains("clients are sent to it all the same, since fewer than 1 would be left");
+    }
+
+    @Test
+    void fleetPauseSuspendsEvaluation() {
+        markAllHealthy();
+        commit(submit(new Command.Pause("", "ann", "work on the network", 5_000)));
+        report("m1", "a", "b");
+        report("m2", "a", "b");
+        assertThat(evaluate()).isNull();
+        assertThat(arbiter.expirePause(nowMillis)).isNull();
+        nowMillis += 5_000;
+        LogEntry resumed = Objects.requireNonNull(arbiter.expirePause(nowMillis));
+        assertThat(arbiter.expirePause(nowMillis)).as("that is being committed").isNull();
+        commit(resumed);
+        assertThat(arbiter.state().fleetPause()).isNull();
+        report("m1", "a", "b");
+        report("m2", "a", "b");
+        evaluateAndCommit();
+    }
+
+    // By hand
+
+    private CommandOutcome override(String endpoint, EndpointAction action) {
+        return submit(new Command.OverrideEndpoint("web", endpoint, action, "ann", "work"));
+    }
+
+    @Test
+    void operatorDrainsHoldsAndReleasesEndpoints() {
+        markAllHealthy();
+        CommandOutcome outcome = override("a", EndpointAction.DRAIN);
+        assertThat(outcome.message()).isEqualTo("a is drained; 'web' leads to b, c");
+        commit(outcome);
+        commit(override("b", EndpointAction.HOLD_OUT));
+        assertThat(override("c", EndpointAction.DRAIN).entry()).isNull();
+        assertThat(override("a", EndpointAction.HOLD).message()).isEqualTo("a is drained (undrain it first)");
+        assertThat(override("a", EndpointAction.RELEASE).message()).isEqualTo("a isn't held, it is drained");
+        assertThat(override("b", EndpointAction.UNDRAIN).message()).isEqualTo("b isn't drained, it is held out");
+        assertThat(override("c", EndpointAction.RELEASE).message()).isEqualTo("c isn't held");
+        commit(override("a", EndpointAction.UNDRAIN));
+        commit(override("c", EndpointAction.HOLD));
+        assertThat(Objects.requireNonNull(webGroup().endpoints().get("c"))
+                        .state()
+                        .override())
+                .isEqualTo(new CheckedEndpoint.ManualOverride(
+                        CheckedEndpoint.OverrideMode.HELD_IN, "ann", "work", nowMillis));
+        commit(override("b", EndpointAction.RELEASE));
+        assertThat(webGroup().served()).containsExactly("a", "b", "c");
+        assertThat(override("d", EndpointAction.DRAIN).message()).startsWith("no endpoint 'd' in 'web'");
+        assertThat(submit(new Command.OverrideEndpoint("mail", "a", EndpointAction.DRAIN, "ann", "work"))
+                        .message())
+                .isEqualTo("no group of endpoints 'mail' (known: web)");
+        assertThat(submit(new Command.OverrideEndpoint("web", "a", EndpointAction.DRAIN, "ann", " "))
+                        .message())
+                .isEqualTo("a reason is needed (--reason)");
+    }
+
+    @Test
+    void staleDrainDoesNotRemoveLastEndpoint() {
+        markAllHealthy();
+        commit(override("a", EndpointAction.DRAIN));
+        LogEntry b = Objects.requireNonNull(override("b", EndpointAction.DRAIN).entry());
+        LogEntry c = Objects.requireNonNull(override("c", EndpointAction.DRAIN).entry());
+        commit(b);
+        commit(c);
+        assertThat(webGroup().served()).containsExactly("c");
+    }
+
+    // Names
+
+    @Test
+    void rejectsConflictingDnsNames() {
+        assertThat(submit(new Command.SetRecords(
+                                new StaticRecords("web", "A", "", 60, List.of("10.0.0.9")), "ann", "new"))
+                        .message())
+                .contains("'web' is that of a group of endpoints");
+        assertThat(submit(new Command.SetRecords(
+                                new StaticRecords("web", "TXT", "", 60, List.of("\"hi\"")), "ann", "new"))
+                        .message())
+                .contains("'web' is that of a group of endpoints");
+        commit(submit(
+                new Command.SetRecords(new StaticRecords("mail", "A", "", 60, List.of("10.0.0.9")), "ann", "new")));
+        assertThat(submit(new Command.SetEndpoints(threeEndpoints().desired("mail"), "ann", "new"))
+                        .message())
+                .isEqualTo("'mail' has A records that were set by hand (first: hactl dns remove mail A --reason ...)");
+        assertThat(submit(new Command.SetEndpoints(threeEndpoints().desired("web"), "ann", "again"))
+                        .message())
+                .isEqualTo("the group of endpoints 'web' is that already");
+        commit(submit(new Command.RemoveEndpoints("web", "ann", "old")));
+        assertThat(arbiter.state().endpoints()).isEmpty();
+        assertThat(submit(new Command.RemoveEndpoints("web", "ann", "old")).message())
+                .isEqualTo("no group of endpoints 'web' (there is none)");
+    }
+}

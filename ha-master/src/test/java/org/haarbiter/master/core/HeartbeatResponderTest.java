@@ -1,0 +1,185 @@
+package org.haarbiter.master.core;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.Policy;
+import org.junit.jupiter.api.Test;
+
+/** The way back to an agent is its name here, so that an answer reads "a 3": the third heartbeat of a's agent. */
+class HeartbeatResponderTest {
+    private static final long SWITCH_GAP = 5;
+    private static final long STEADY_GAP = 50;
+
+    private final Arbiter arbiter = new Arbiter(
+            new Timeouts(
+                    200,
+                    400,
+                    10,
+                    100,
+                    new Timeouts.Waits(1000, 1000, 10_000),
+                    DefaultPolicies.of(Policy.LOSSLESS),
+                    QuorumLossPolicy.HOLD,
+                    MassFailureSettings.defaults(200),
+                    FailoverCooldown.NONE,
+                    10_000,
+                    HookTimeouts.NONE),
+            Masters.SINGLE,
+            0);
+    private final HeartbeatResponder<String> responder = new HeartbeatResponder<>(arbiter, SWITCH_GAP, STEADY_GAP);
+
+    private void sendHeartbeat(String member, long sequence) {
+        sendHeartbeat(member, 1, "process", sequence);
+    }
+
+    private void sendHeartbeat(String member, long session, String process, long sequence) {
+        MemberReport report = new MemberReport(
+                new MemberReport.Identity(
+                        "g", member, "north", "mysql", PositionKind.MYSQL_GTID, new HostPort(member, 3306)),
+                new ServerStatus(ServerState.RUNNING, "", process, "server-of-" + member, "8.4", false),
+                new ReplicationStatus(null, false, false, "", "", -1, -1),
+                new MemberReport.Epochs(0, 0, 0, 0, 0),
+                new AckStatus(-1, 0, -1),
+                new MemberReport.DataStatus(true, false, "", false),
+                100,
+                PeerLeaseStatus.NONE,
+                WatchdogStatus.NONE,
+                null,
+                List.of(),
+                Eligibility.UNKNOWN);
+        assertThat(responder.recordHeartbeat(new Heartbeat(session, sequence, report), sequence, member))
+                .isNull();
+    }
+
+    private List<String> takeResponses() {
+        return responder.takeResponses().stream()
+                .map(reply -> reply.path() + " " + reply.respond().sequence())
+                .toList();
+    }
+
+    private HeartbeatResponder<String>.ConfirmationRound startRound(long nowNanos) {
+        return Objects.requireNonNull(responder.maybeStartRound(nowNanos), "a round begins");
+    }
+
+    @Test
+    void roundAnswersOnlyHeartbeatsThatPrecedeIt() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        sendHeartbeat("b", 1);
+        assertThat(takeResponses()).isEmpty();
+        HeartbeatResponder<String>.ConfirmationRound first = startRound(100);
+        assertThat(first.term()).isEqualTo(1);
+        sendHeartbeat("a", 2);
+        assertThat(responder.maybeStartRound(100 + STEADY_GAP))
+                .as("one round at a time")
+                .isNull();
+        responder.onRoundEnded(first, true);
+        assertThat(takeResponses()).containsExactly("a 1", "b 1");
+        assertThat(takeResponses()).as("handed out once").isEmpty();
+        responder.onRoundEnded(startRound(100 + STEADY_GAP), true);
+        assertThat(takeResponses()).containsExactly("a 2");
+    }
+
+    @Test
+    void unconfirmedRoundSendsNoResponses() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        responder.onRoundEnded(startRound(100), false);
+        responder.tick();
+        assertThat(takeResponses()).isEmpty();
+    }
+
+    @Test
+    void respondsToRestartedAgentButNotToDuplicate() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        sendHeartbeat("a", 2, "clone", 2);
+        responder.onRoundEnded(startRound(100), true);
+        assertThat(takeResponses()).containsExactly("a 1");
+        sendHeartbeat("a", 3, "process", 3);
+        responder.onRoundEnded(startRound(200), true);
+        assertThat(takeResponses()).containsExactly("a 3");
+    }
+
+    @Test
+    void roundFromEarlierTermSendsNoResponses() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        HeartbeatResponder<String>.ConfirmationRound staleRound = startRound(100);
+        responder.onLeaderStopped();
+        responder.onLeaderStarted(2, 200);
+        responder.onRoundEnded(staleRound, true);
+        assertThat(takeResponses()).isEmpty();
+        responder.onRoundEnded(startRound(200), true);
+        assertThat(takeResponses()).as("who spoke to the leader of before").containsExactly("a 1");
+    }
+
+    @Test
+    void commitAnswersHeartbeatsThatPrecedeItsProposal() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        responder.onProposed("g");
+        sendHeartbeat("a", 2);
+        responder.onProposed("g");
+        sendHeartbeat("a", 3);
+        responder.onCommitted("g");
+        assertThat(takeResponses()).as("the first commit may be older than a 2").containsExactly("a 1");
+        responder.onCommitted("g");
+        assertThat(takeResponses()).containsExactly("a 2");
+    }
+
+    @Test
+    void failedProposalDoesNotConfirmLeadership() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        HeartbeatResponder<String>.Proposal rejected = responder.onProposed("g");
+        sendHeartbeat("a", 2);
+        responder.onProposed("g");
+        responder.onProposalFailed(rejected);
+        assertThat(takeResponses()).isEmpty();
+        responder.onCommitted("g");
+        assertThat(takeResponses()).containsExactly("a 2");
+    }
+
+    @Test
+    void followerSendsNoResponses() {
+        sendHeartbeat("a", 1);
+        responder.onCommitted("g");
+        responder.tick();
+        assertThat(responder.maybeStartRound(100)).isNull();
+        assertThat(takeResponses()).isEmpty();
+    }
+
+    @Test
+    void agentWithUnchangedGoalWaitsForSteadyGap() {
+        responder.onLeaderStarted(1, 0);
+        sendHeartbeat("a", 1);
+        responder.onRoundEnded(startRound(100), true);
+        sendHeartbeat("a", 2);
+        assertThat(responder.maybeStartRound(100 + SWITCH_GAP))
+                .as("it was told that already")
+                .isNull();
+        sendHeartbeat("b", 1);
+        responder.onRoundEnded(startRound(100 + SWITCH_GAP), true);
+        assertThat(takeResponses()).containsExactly("a 1", "a 2", "b 1");
+    }
+}

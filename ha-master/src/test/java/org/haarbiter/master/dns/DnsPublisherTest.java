@@ -1,0 +1,216 @@
+package org.haarbiter.master.dns;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.dns.DesiredRecords;
+import org.haarbiter.dns.DesiredRecords.AddressName;
+import org.haarbiter.dns.DnsProvider;
+import org.haarbiter.dns.PublishOutcome;
+import org.haarbiter.dns.VerificationResult;
+import org.haarbiter.dns.memory.MemoryDns;
+import org.haarbiter.dns.memory.MemoryDns.Behavior;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class DnsPublisherTest {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final String REJECTION = "memory db.test. was told to refuse updates";
+
+    private final MemoryDns dns = new MemoryDns("db.test.");
+    private final DnsPublisher publisher = new DnsPublisher(dns, Duration.ofSeconds(1), 50, status -> {});
+
+    @AfterEach
+    void close() {
+        publisher.close();
+    }
+
+    @Test
+    void periodicCheckRaisesAndClearsWarning() {
+        publisher.publish(desired(1, "10.0.0.1"));
+        await("served", () -> isServed(1));
+        assertThat(publisher.warnings("orders")).isEmpty();
+
+        dns.setBehavior(Behavior.REFUSES);
+        await("warned of", () -> !publisher.warnings("orders").isEmpty());
+        assertThat(publisher.warnings("orders"))
+                .singleElement()
+                .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
+                .asString()
+                .contains(REJECTION);
+        assertThat(isServed(1)).isTrue();
+
+        dns.setBehavior(Behavior.ANSWERS);
+        await("forgotten", () -> publisher.warnings("orders").isEmpty());
+        assertThat(dns.changeCount()).isEqualTo(1);
+    }
+
+    @Test
+    void removedGroupHasNoWarnings() {
+        publisher.publish(desired(1, "10.0.0.1"));
+        await("served", () -> isServed(1));
+        dns.setBehavior(Behavior.REFUSES);
+        await("warned of", () -> !publisher.warnings("orders").isEmpty());
+        publisher.removeAll();
+        assertThat(publisher.warnings("orders")).isEmpty();
+    }
+
+    @Test
+    void retriesRejectedUpdateUntilAccepted() {
+        dns.setBehavior(Behavior.REFUSES);
+        publisher.publish(desired(2, "10.0.0.2"));
+        await("refused", () -> publisher.status("orders") != null);
+        assertThat(publisher.status("orders"))
+                .satisfies(s -> assertThat(s.served()).isFalse())
+                .satisfies(s -> assertThat(s.detail()).isEqualTo(REJECTION));
+
+        dns.setBehavior(Behavior.ANSWERS);
+        await("served", () -> isServed(2));
+        assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
+    }
+
+    /** A zone whose updates or read-backs a test can hold, and which counts how many groups came together. */
+    private static final class BlockingDns implements DnsProvider {
+        private final MemoryDns dns = new MemoryDns("db.test.");
+        final Semaphore updatePermits = new Semaphore(0);
+        final Semaphore readPermits = new Semaphore(0);
+        final List<Integer> batchSizes = new CopyOnWriteArrayList<>();
+        final AtomicInteger readsStarted = new AtomicInteger();
+
+        @Override
+        public String name() {
+            return "held";
+        }
+
+        @Override
+        public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+            throw new AssertionError("groups come as lists");
+        }
+
+        @Override
+        public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
+            batchSizes.add(desired.size());
+            updatePermits.acquireUninterruptibly();
+            return dns.publish(desired, timeout);
+        }
+
+        @Override
+        public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+            throw new AssertionError("groups come as lists");
+        }
+
+        @Override
+        public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+            readsStarted.incrementAndGet();
+            readPermits.acquireUninterruptibly();
+            return dns.readBack(desired, timeout);
+        }
+
+        @Override
+        public void close() {}
+    }
+
+    @Test
+    void batchesUpdatesWhileAllWorkersAreBusy() {
+        BlockingDns blocking = new BlockingDns();
+        try (DnsPublisher busyPublisher = new DnsPublisher(blocking, Duration.ofSeconds(1), 60_000, status -> {})) {
+            for (int i = 0; i < 4; i++) {
+                int before = i;
+                busyPublisher.publish(desired("first-" + i, 1, "10.0.0.1"));
+                await("under way without company", () -> blocking.batchSizes.size() == before + 1);
+            }
+            for (int i = 0; i < 100; i++) {
+                busyPublisher.publish(desired("then-" + i, 1, "10.0.0.1"));
+            }
+            blocking.readPermits.release(1_000);
+            blocking.updatePermits.release(1_000);
+            await("all served", () -> allServed(busyPublisher, "first-", 4) && allServed(busyPublisher, "then-", 100));
+            assertThat(blocking.batchSizes).containsExactly(1, 1, 1, 1, 100);
+        }
+    }
+
+    @Test
+    void hungReadBacksDoNotBlockUpdates() {
+        BlockingDns blocking = new BlockingDns();
+        blocking.updatePermits.release(1_000);
+        try (DnsPublisher stalledPublisher = new DnsPublisher(blocking, Duration.ofSeconds(1), 60_000, status -> {})) {
+            for (int i = 0; i < 3; i++) {
+                int before = i;
+                stalledPublisher.publish(desired("hanging-" + i, 1, "10.0.0.1"));
+                await("read-back under way", () -> blocking.readsStarted.get() == before + 1);
+            }
+            stalledPublisher.publish(desired("orders", 1, "10.0.0.1"));
+            await("updated", () -> !blocking.dns.addresses("rw.orders").isEmpty());
+            assertThat(blocking.readsStarted).hasValue(3);
+            stalledPublisher.publish(desired("orders", 2, "10.0.0.2"));
+            await("updated again", () -> blocking.dns.addresses("rw.orders").equals(List.of("10.0.0.2")));
+            blocking.readPermits.release(1_000);
+            await("served", () -> allServed(stalledPublisher, "hanging-", 3) && isServed(stalledPublisher, "orders"));
+        }
+    }
+
+    @Test
+    void newRecordsBypassRetryBackoff() {
+        BlockingDns blocking = new BlockingDns();
+        blocking.updatePermits.release(1_000);
+        blocking.readPermits.release(1_000);
+        blocking.dns.setBehavior(Behavior.REFUSES);
+        long hourMillis = Duration.ofHours(1).toMillis();
+        AtomicBoolean backedOff = new AtomicBoolean();
+        try (DnsPublisher retryingPublisher =
+                new DnsPublisher(blocking, Duration.ofSeconds(1), hourMillis, status -> {}, failures -> {
+                    backedOff.set(true);
+                    return hourMillis;
+                })) {
+            retryingPublisher.publish(desired("orders", 1, "10.0.0.1"));
+            await("the retry is an hour away", backedOff::get);
+            blocking.dns.setBehavior(Behavior.ANSWERS);
+            retryingPublisher.publish(desired("orders", 2, "10.0.0.2"));
+            await("updated", () -> blocking.dns.addresses("rw.orders").equals(List.of("10.0.0.2")));
+        }
+    }
+
+    private static boolean allServed(DnsPublisher target, String prefix, int count) {
+        return IntStream.range(0, count).allMatch(i -> isServed(target, prefix + i));
+    }
+
+    private static boolean isServed(DnsPublisher target, String group) {
+        var status = target.status(group);
+        return status != null && status.served();
+    }
+
+    private boolean isServed(long epoch) {
+        var status = publisher.status("orders");
+        return status != null && status.served() && status.desired().epoch() == epoch;
+    }
+
+    private static DesiredRecords desired(long epoch, String address) {
+        return desired("orders", epoch, address);
+    }
+
+    private static DesiredRecords desired(String group, long epoch, String address) {
+        return new DesiredRecords(
+                group, epoch, "_ha-epoch." + group, List.of(new AddressName("rw." + group, List.of(address), 5)));
+    }
+
+    private static void await(String description, BooleanSupplier condition) {
+        long start = System.nanoTime();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime() - start)
+                    .as("waiting until it is %s", description)
+                    .isLessThan(TIMEOUT.toNanos());
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+        }
+    }
+}

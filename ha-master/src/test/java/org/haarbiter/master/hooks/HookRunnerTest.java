@@ -1,0 +1,213 @@
+package org.haarbiter.master.hooks;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongFunction;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Detection;
+import org.haarbiter.master.core.state.DnsEntries;
+import org.haarbiter.master.core.state.FleetEntries;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
+import org.junit.jupiter.api.Test;
+
+class HookRunnerTest {
+    private static final Path TRUE = Path.of("/bin/true");
+    private static final int GROUPS = 1_000;
+    private static final long TIMEOUT_NANOS = 30_000_000_000L;
+
+    /** The log of one master: an entry is applied at once. */
+    private static final class FakeLog implements HookRunner.Listener {
+        private ClusterState state = ClusterState.empty();
+        private long index;
+
+        /** By group, the indices of the entries for which a hook was run. */
+        final TreeMap<String, List<String>> runs = new TreeMap<>();
+
+        /** Groups that are still to switch: five while a hook runs. */
+        private final List<String> pendingGroups = new ArrayList<>();
+
+        synchronized void apply(LogEntry entry) {
+            state = entry.applyTo(state, ++index);
+        }
+
+        synchronized ClusterState state() {
+            return state;
+        }
+
+        synchronized int runCount() {
+            return runs.values().stream().mapToInt(List::size).sum();
+        }
+
+        synchronized Group group(String name) {
+            return Objects.requireNonNull(state.group(name));
+        }
+
+        synchronized void adopt(String name) {
+            TreeMap<String, Member> members = new TreeMap<>();
+            for (String member : List.of("a", "b")) {
+                HostPort address = new HostPort(member + "." + name, 3306);
+                members.put(
+                        member,
+                        new Member(member, "north", address, "id-" + member, true, MembershipStatus.FOLLOWING, null));
+            }
+            PositionKind kind = PositionKind.MYSQL_GTID;
+            apply(new MemberEntries.GroupAdopted(
+                    name,
+                    "mysql",
+                    kind,
+                    Policy.LOSSLESS,
+                    new MemberEntries.GroupAdopted.InitialPrimary("a", "1", 1, ""),
+                    false,
+                    members,
+                    0,
+                    0,
+                    0,
+                    "rule ADOPT",
+                    "they follow",
+                    1));
+            apply(new SwitchEntries.SwitchCompleted(name, 1, new TreeMap<>(), 1));
+            pendingGroups.add(name);
+        }
+
+        synchronized void startSwitch(String name, boolean hookAfter) {
+            long epoch = group(name).epoch();
+            apply(new SwitchEntries.SwitchStarted(
+                    name,
+                    epoch,
+                    Trigger.PRIMARY_DEAD,
+                    false,
+                    null,
+                    null,
+                    false,
+                    1,
+                    hookAfter,
+                    "rule PRIMARY_DEAD",
+                    "its process has ended",
+                    Detection.NONE,
+                    new TreeMap<>(),
+                    1));
+        }
+
+        synchronized void completeSwitch(String name) {
+            long epoch = group(name).epoch();
+            apply(new SwitchEntries.CandidateSelected(
+                    name, epoch, "b", "2", "", "", new TreeSet<>(), "proof", new TreeMap<>(), 1));
+            apply(new SwitchEntries.SwitchCompleted(name, epoch, new TreeMap<>(), 1));
+            apply(new DnsEntries.DnsPublished(name, epoch, new TreeMap<>(), 1));
+        }
+
+        synchronized void switchNext(int max) {
+            for (int i = 0; i < max && !pendingGroups.isEmpty(); i++) {
+                String name = pendingGroups.remove(pendingGroups.size() - 1);
+                startSwitch(name, true);
+                completeSwitch(name);
+            }
+        }
+
+        @Override
+        public void onBeforeHookFinished(String group, long startIndex, String veto) {
+            // No rule waits for it here.
+        }
+
+        @Override
+        public synchronized void commit(LongFunction<LogEntry> entry) {
+            FleetEntries.HookFinished hookEntry = (FleetEntries.HookFinished) entry.apply(1);
+            runs.computeIfAbsent(hookEntry.groupName(), n -> new ArrayList<>())
+                    .add(hookEntry.details().get("hook") + " " + hookEntry.epoch());
+            apply(hookEntry);
+            switchNext(5);
+        }
+    }
+
+    private static void await(FakeLog log, HookRunner runner, int expectedRuns) throws InterruptedException {
+        long startNanos = System.nanoTime();
+        while (log.runCount() < expectedRuns) {
+            assertThat(System.nanoTime() - startNanos)
+                    .as("%s hooks ran", log.runCount())
+                    .isLessThan(TIMEOUT_NANOS);
+            runner.startDueHooks(log.state());
+            Thread.sleep(1);
+        }
+    }
+
+    @Test
+    void runsEveryHookOfMassFailoverDespiteFullAuditLog() throws InterruptedException {
+        FakeLog log = new FakeLog();
+        for (int i = 0; i < GROUPS; i++) {
+            log.adopt("g" + i);
+        }
+        log.switchNext(GROUPS / 2);
+        List<HookCall> due = HookCall.due(log.state().groups().values());
+        while (!due.isEmpty()) {
+            // A process for each would take minutes on a busy machine.
+            HookCall call = due.get(0);
+            log.commit(timestampMillis -> call.toLogEntry("it ended well", new TreeMap<>(), timestampMillis));
+            due = HookCall.due(log.state().groups().values());
+        }
+        assertThat(log.runs).hasSize(GROUPS);
+        assertThat(log.runs.values())
+                .allSatisfy(groupRuns -> assertThat(groupRuns).containsExactly("after 2"));
+    }
+
+    @Test
+    void runsHookForEachSwitchOfGroup() throws InterruptedException {
+        FakeLog log = new FakeLog();
+        log.adopt("g");
+        for (int i = 0; i < 2; i++) {
+            log.startSwitch("g", true);
+            log.completeSwitch("g");
+        }
+        try (HookRunner runner = new HookRunner(new HookSettings(null, TRUE, 10_000, true, 0), log)) {
+            runner.setLeader(true);
+            await(log, runner, 2);
+        }
+        assertThat(log.runs.get("g")).containsExactly("after 2", "after 3");
+    }
+
+    @Test
+    void abortedPreparationRunsAfterHookOnceBeforeHookFinishes() {
+        FakeLog log = new FakeLog();
+        log.adopt("g");
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", false, 1));
+        HookCall before = HookCall.due(log.state().groups().values()).get(0);
+        assertThat(before.environment()).containsEntry("HA_HOOK", "before").containsEntry("HA_EPOCH", "2");
+        log.apply(new SwitchEntries.PreparationAborted("g", 1, "too slow", 1));
+        assertThat(HookCall.due(log.state().groups().values())).isEmpty();
+        log.apply(before.toLogEntry("it ended well", new TreeMap<>(), 1));
+        assertThat(HookCall.due(log.state().groups().values()))
+                .singleElement()
+                .satisfies(after -> assertThat(after.environment())
+                        .containsEntry("HA_HOOK", "after")
+                        .containsEntry("HA_KIND", "switchover")
+                        .containsEntry("HA_OUTCOME", "given-up")
+                        .containsEntry("HA_NEW_PRIMARY", "a")
+                        .containsEntry("HA_OUTCOME_REASON", "given up, a stays primary: too slow"));
+    }
+
+    @Test
+    void dropsFinishedSwitchWithoutHooks() {
+        FakeLog log = new FakeLog();
+        log.adopt("g");
+        log.apply(new SwitchEntries.PreparationStarted("g", 1, "b", null, "ann", "test", false, 1));
+        log.apply(new SwitchEntries.PreparationAborted("g", 1, "too slow", 1));
+        log.startSwitch("g", false);
+        assertThat(log.group("g").pendingHooks().inProgress()).isNotNull();
+        log.completeSwitch("g");
+        assertThat(log.group("g").pendingHooks().switches()).isEmpty();
+    }
+}

@@ -1,0 +1,33 @@
+package org.haarbiter.master.loop;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.Policy;
+import org.junit.jupiter.api.Test;
+
+class WarmupTest {
+    static final Timeouts TIMEOUTS = new Timeouts(
+            500,
+            1_000,
+            10,
+            100,
+            new Timeouts.Waits(5_000, 1_000, 10_000),
+            DefaultPolicies.of(Policy.LOSSLESS),
+            QuorumLossPolicy.HOLD,
+            MassFailureSettings.defaults(500),
+            FailoverCooldown.DEFAULTS,
+            10_000,
+            new HookTimeouts(5_000, 1_000, true));
+
+    @Test
+    void everyWarmupSwitchCompletes() {
+        assertThat(new Warmup(TIMEOUTS, new StateCodec()).run(4)).isEqualTo(4);
+    }
+}

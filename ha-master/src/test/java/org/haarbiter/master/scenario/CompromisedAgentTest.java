@@ -1,0 +1,169 @@
+package org.haarbiter.master.scenario;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.scenario.ScenarioLine;
+import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.HeartbeatResponder;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.junit.jupiter.api.Test;
+
+/** What whoever has the key of one member's agent can make every master keep in its memory, and write. */
+class CompromisedAgentTest extends TenGroupFixture {
+    private static final ScenarioLine LINE = new ScenarioLine("", 0, List.of());
+    private static final int FLOOD_SIZE = 600;
+
+    private int lastProcess = 10;
+
+    private final HeartbeatResponder<String> responder = new HeartbeatResponder<>(arbiter, 5, 50);
+
+    /** Beside a node that nobody has heard of before, with a word of some length that is like no other. */
+    private static Heartbeat fakeNodeHeartbeat(int number) {
+        ScenarioAgent node = new ScenarioAgent("search", "thief/n" + number);
+        node.set(LINE, "engine", "elasticsearch");
+        node.set(LINE, "received", number + "x".repeat(5_000) + ":1");
+        return node.heartbeat();
+    }
+
+    /** Of an agent that has just been started and doesn't reach its server. */
+    private static Heartbeat newAgentHeartbeat(int number) {
+        ScenarioAgent agent = new ScenarioAgent("g0", "c");
+        agent.set(LINE, "agent", Integer.toString(FLOOD_SIZE + number));
+        agent.set(LINE, "reached", "no");
+        agent.set(LINE, "detail", number + "x".repeat(1_900));
+        return agent.heartbeat();
+    }
+
+    @Test
+    void fakeNodesUseBoundedMemory() throws Exception {
+        for (int i = 0; i < FLOOD_SIZE; i++) {
+            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "thief");
+        }
+        MemoryFootprint before = MemoryFootprint.of(responder);
+        for (int i = FLOOD_SIZE; i < 2 * FLOOD_SIZE; i++) {
+            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "thief");
+        }
+        MemoryFootprint after = MemoryFootprint.of(responder);
+        assertThat(after.characters()).isLessThan(500_000);
+        assertThat(after.objects()).isLessThan(before.objects() + 100);
+    }
+
+    @Test
+    void repeatedAgentRestartsUseBoundedMemory() throws Exception {
+        MemoryFootprint before = MemoryFootprint.of(responder);
+        for (int i = 0; i < FLOOD_SIZE; i++) {
+            responder.recordHeartbeat(newAgentHeartbeat(i), nanos(), "thief");
+        }
+        MemoryFootprint after = MemoryFootprint.of(responder);
+        assertThat(after.characters()).isLessThan(before.characters() + 10_000);
+    }
+
+    @Test
+    void fakeNodesDoNotEvictOtherMembers() {
+        ScenarioAgent other = new ScenarioAgent("search", "other");
+        other.set(LINE, "engine", "elasticsearch");
+        other.set(LINE, "received", "orders-0:7");
+        Heartbeat delayed = other.heartbeat();
+        other.killServer();
+        responder.recordHeartbeat(other.heartbeat(), nanos(), "other");
+        for (int i = 0; i < FLOOD_SIZE; i++) {
+            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "thief");
+        }
+        responder.recordHeartbeat(delayed, nanos(), "other");
+        assertThat(Objects.requireNonNull(arbiter.reportsOf("search").get("other"))
+                        .report()
+                        .state())
+                .isEqualTo(ServerState.DEAD);
+    }
+
+    @Test
+    void hugePositionIsTruncatedInLogEntries() {
+        agent(primary(0)).set(LINE, "received", "a:1-100000");
+        agent(new MemberName("g0", "b")).set(LINE, "received", "a:1-100000");
+        ScenarioAgent attacker = agent(new MemberName("g0", "c"));
+        attacker.set(
+                LINE,
+                "received",
+                "a:"
+                        + IntStream.range(0, 20_000)
+                                .mapToObj(i -> Integer.toString(2 * i + 1))
+                                .collect(Collectors.joining(":")));
+        List<LogEntry> entries = new ArrayList<>();
+        for (int process = 2; process < 5; process++) {
+            attacker.killServer();
+            entries.addAll(entriesDuring(1_000));
+            attacker.set(LINE, "restart", Integer.toString(process));
+            entries.addAll(entriesDuring(1_000));
+        }
+        StateCodec codec = new StateCodec();
+        assertThat(entries)
+                .filteredOn(MemberEntries.MemberJoined.class::isInstance)
+                .hasSize(3);
+        assertThat(entries).allSatisfy(entry -> assertThat(codec.entry(entry)).hasSizeLessThan(10_000));
+    }
+
+    @Test
+    void flappingMemberRejoinsAreRateLimited() {
+        ScenarioAgent attacker = agent(new MemberName("g0", "c"));
+        assertThat(countRejoins(attacker, 40)).isBetween(30L, 33L);
+        assertThat(countRejoins(attacker, 100)).isBetween(4L, 6L);
+    }
+
+    @Test
+    void nodeAddressChangesAreRateLimited() {
+        ScenarioAgent attacker = new ScenarioAgent("g0", "c/n0");
+        attacker.set(LINE, "elected", "1");
+        int entries = 0;
+        for (int i = 0; i < FLOOD_SIZE; i++) {
+            nowMillis += STEP_MILLIS;
+            attacker.set(LINE, "nodes", "n0,moved" + i);
+            arbiter.recordHeartbeat(attacker.heartbeat(), nanos());
+            LogEntry serving = arbiter.decideServing(nanos(), nowMillis);
+            if (serving != null) {
+                apply(serving);
+                entries++;
+            }
+        }
+        assertThat(entries).isBetween(30, 40);
+    }
+
+    @Test
+    void groupNameDifferingOnlyInCaseIsRejected() {
+        arbiter.recordHeartbeat(new ScenarioAgent("G0", "a").heartbeat(), nanos());
+        assertThat(arbiter.explain("G0", nanos(), nowMillis).get(0).message())
+                .isEqualTo("the name 'G0' is the same in DNS as that of group 'g0' (another name)");
+    }
+
+    private long countRejoins(ScenarioAgent attacker, int times) {
+        List<LogEntry> entries = new ArrayList<>();
+        for (int i = 0; i < times; i++) {
+            attacker.killServer();
+            entries.addAll(entriesDuring(500));
+            lastProcess++;
+            attacker.set(LINE, "restart", Integer.toString(lastProcess));
+            entries.addAll(entriesDuring(500));
+        }
+        return entries.stream()
+                .filter(MemberEntries.MemberJoined.class::isInstance)
+                .count();
+    }
+
+    private List<LogEntry> entriesDuring(int millis) {
+        List<LogEntry> entries = new ArrayList<>();
+        for (int elapsed = 0; elapsed < millis; elapsed += STEP_MILLIS) {
+            nowMillis += STEP_MILLIS;
+            deliverHeartbeats();
+            entries.addAll(evaluate());
+        }
+        return entries;
+    }
+}

@@ -1,0 +1,975 @@
+package org.haarbiter.master.scenario;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.scenario.ScenarioFile;
+import org.haarbiter.common.scenario.ScenarioLine;
+import org.haarbiter.master.admin.AdminBackend;
+import org.haarbiter.master.admin.AdminException;
+import org.haarbiter.master.admin.GroupSummaryCache;
+import org.haarbiter.master.admin.MasterInfo;
+import org.haarbiter.master.admin.Views;
+import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.HookTimeouts;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.DnsEntries;
+import org.haarbiter.master.core.state.DrillPolicy;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Evacuation;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Invariants;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.PendingHooks;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.dns.GroupRecordPlanner;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Plays one transcript against three masters' cores and one log. Column 0 holds inputs and comments, what the cores said is
+ * indented. Time is a number; each wait is cut into heartbeats of {@value #HEARTBEAT_MILLIS} ms. The verbs are in docs/development.md.
+ */
+final class MasterScenario {
+    static final int HEARTBEAT_MILLIS = 100;
+
+    private static final String GROUP = "shop";
+    private static final long WALL_CLOCK_START_MILLIS = 1_000_000_000_000L;
+    private static final String VERBS =
+            "limits, leader, deposed, cut, steady, hear, send, arrive, obey, wait, frozen, commit, fail, replay, names,"
+                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, reboot, apply, backup, restore, repair, problems, dns";
+
+    private static final MasterInfo MASTER_INFO = new MasterInfo(
+            "test",
+            "m1",
+            "m1",
+            1,
+            1,
+            List.of(),
+            new MastersView.Timestamps(0, 0),
+            MasterInfo.Zone.NONE,
+            group -> null,
+            group -> List.of(),
+            List.of());
+
+    private final ScenarioFile out = new ScenarioFile();
+    private final TreeMap<String, ScenarioAgent> agents = new TreeMap<>();
+    private final TreeMap<String, String> printedGoals = new TreeMap<>();
+    private final List<LogEntry> entries = new ArrayList<>();
+    /** Heartbeats that are on their way, with their members. */
+    private final List<Map.Entry<String, Heartbeat>> inFlight = new ArrayList<>();
+
+    private final TreeMap<String, Arbiter> masters = new TreeMap<>();
+    /** Of each master the members that it doesn't hear. */
+    private final TreeMap<String, TreeSet<String>> unreachable = new TreeMap<>();
+
+    private Timeouts timeouts = new Timeouts(
+            1_500,
+            3_000,
+            100,
+            1_000,
+            new Timeouts.Waits(5_000, 2_000, 10_000),
+            DefaultPolicies.of(Policy.LOSSLESS),
+            QuorumLossPolicy.HOLD,
+            MassFailureSettings.defaults(1_500),
+            FailoverCooldown.NONE,
+            10_000,
+            HookTimeouts.NONE);
+    private ClusterState state = ClusterState.empty();
+    private ClusterState backup = ClusterState.empty();
+    private long index;
+    private long arrivals;
+    private long nowMillis = 1_000_000;
+    private long startMillis = nowMillis;
+    private @Nullable Arbiter leader;
+    private @Nullable LogEntry proposed;
+    private @Nullable Arbiter proposer;
+    private String printedBlock = "";
+    private boolean muted;
+
+    /** The transcript with its outputs derived anew. */
+    static String run(String file, String text) {
+        MasterScenario scenario = new MasterScenario();
+        return scenario.out.run(file, text, scenario::execute);
+    }
+
+    private void execute(ScenarioLine line) {
+        if (masters.isEmpty() && !line.verb().equals("limits")) {
+            for (String name : List.of("m1", "m2", "m3")) {
+                masters.put(name, new Arbiter(timeouts, Masters.SINGLE, nanos()));
+            }
+        }
+        switch (line.verb()) {
+            case "limits" -> setTimeouts(line);
+            case "leader" -> electLeader(line);
+            case "deposed" -> deposeLeader(line);
+            case "cut" -> {
+                line.requireAtMost(2);
+                unreachable
+                        .computeIfAbsent(masterName(line), m -> new TreeSet<>())
+                        .add(line.argument(1, "member"));
+            }
+            case "steady" -> adoptSteadyGroup(line);
+            case "hear" -> sendHeartbeat(configureAgent(line));
+            case "send" -> {
+                String name = configureAgent(line);
+                inFlight.add(
+                        Map.entry(name, Objects.requireNonNull(agents.get(name)).heartbeat()));
+            }
+            case "arrive" -> {
+                line.requireAtMost(0);
+                inFlight.forEach(heartbeat -> deliver(heartbeat.getKey(), heartbeat.getValue()));
+                inFlight.clear();
+            }
+            case "obey" -> members(line, line.arguments()).forEach(this::applyGoal);
+            case "wait" -> advanceTime(line);
+            case "frozen" -> {
+                // The machine of this master stood still: heartbeats were lost, nothing was looked at.
+                nowMillis += line.millis(line.argument(0, "time"), "a time");
+                line.requireAtMost(1);
+            }
+            case "commit" -> commit(line);
+            case "fail" -> fail(line);
+            case "replay" -> replay(line);
+            case "names" ->
+                requireLeader(line)
+                        .onDnsVerified(
+                                GROUP,
+                                line.number(line.argument(0, "epoch"), "an epoch"),
+                                new TreeSet<>(line.arguments()
+                                        .subList(1, line.arguments().size())),
+                                nanos());
+            case "promote",
+                    "switchover",
+                    "failover",
+                    "rebuild",
+                    "remove",
+                    "demote",
+                    "pause",
+                    "resume",
+                    "policy",
+                    "ack",
+                    "release",
+                    "take-over",
+                    "forget" -> runCommand(line);
+            case "expect" -> submit(requireLeader(line), registerCommand(line));
+            case "schedule" ->
+                submit(
+                        requireLeader(line),
+                        new Command.Schedule(
+                                GROUP,
+                                line.arguments().size() > 1 ? line.argument(1, "member") : null,
+                                wallMillis() + line.number(line.argument(0, "time"), "in how many ms"),
+                                "ann",
+                                "work on the rack"));
+            case "confirm" -> submit(requireLeader(line), confirmCommand(line));
+            case "unschedule" -> submit(requireLeader(line), new Command.Unschedule(GROUP, "ann", "another night"));
+            case "fence" ->
+                submit(
+                        requireLeader(line),
+                        new Command.Fence(GROUP, line.argument(0, "member"), "ann", "its disk is replaced"));
+            case "unfence" ->
+                submit(
+                        requireLeader(line),
+                        new Command.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
+            case "drills" -> {
+                line.requireAtMost(1);
+                DrillPolicy drills =
+                        line.oneOf(DrillPolicy.class, line.argument(0, "what is allowed"), "what is allowed");
+                submit(
+                        requireLeader(line),
+                        new Command.ChangePolicy(
+                                GROUP, null, null, null, null, null, drills, "ann", "it is to be proved"));
+            }
+            case "drill" -> {
+                line.requireAtMost(1);
+                submit(
+                        requireLeader(line),
+                        new Command.Drill(GROUP, line.arguments().equals(List.of("kill")), "ann", "every month"));
+            }
+            case "class" -> submit(requireLeader(line), trafficClassCommand(line));
+            case "hook" -> finishHook(line);
+            case "site" -> submit(requireLeader(line), siteCommand(line));
+            case "downtime" -> {
+                line.requireAtMost(1);
+                submit(
+                        requireLeader(line),
+                        new Command.StartDowntime(GROUP, line.argument(0, "member"), 60_000, "ann", "another disk"));
+            }
+            case "why" -> printExplanation(line);
+            case "show" -> printGroup(line);
+            case "outage" -> printOutages(line);
+            case "restart" -> restart(line).onApplied(state, nanos());
+            case "reboot" -> restart(line);
+            case "apply" -> masters.values().forEach(master -> master.onApplied(state, nanos()));
+            case "backup" -> backup = state;
+            case "restore" -> restore(line);
+            case "repair" ->
+                submit(
+                        requireLeader(line),
+                        new Command.RaiseEpoch(
+                                GROUP,
+                                line.number(line.argument(0, "epoch"), "the epoch in the DNS"),
+                                "ann",
+                                "after a restore"));
+            case "problems" -> printProblems(line);
+            case "dns" -> printDns(line);
+            default -> throw line.error("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
+        }
+        evaluate();
+    }
+
+    private void setTimeouts(ScenarioLine line) {
+        if (!masters.isEmpty()) {
+            throw line.error("limits must come first");
+        }
+        for (String token : line.arguments()) {
+            String[] parts = line.pair(token);
+            int heartbeatTimeout = timeouts.heartbeatTimeoutMillis();
+            int lease = timeouts.leaseMillis();
+            int replicaWait = timeouts.replicaWaitMillis();
+            int drain = timeouts.waits().drainTimeoutMillis();
+            DefaultPolicies policies = timeouts.policies();
+            int syncReplicaTimeout = timeouts.waits().syncReplicaTimeoutMillis();
+            FailoverCooldown cooldown = timeouts.cooldown();
+            HookTimeouts hooks = timeouts.hooks();
+            switch (parts[0]) {
+                case "silence" -> heartbeatTimeout = line.millis(parts[1], "the silence");
+                case "lease" -> lease = line.millis(parts[1], "the lease");
+                case "gather" -> replicaWait = line.millis(parts[1], "the gathering time");
+                case "drain" -> drain = line.millis(parts[1], "the draining time");
+                case "durability" ->
+                    policies = DefaultPolicies.of(
+                            switch (parts[1]) {
+                                case "lossless" -> Policy.LOSSLESS;
+                                case "degrading" ->
+                                    new Policy(
+                                            Durability.LOSSLESS,
+                                            0,
+                                            0,
+                                            NoSyncReplicaPolicy.DEGRADE,
+                                            Policy.DEFAULT_PRIORITY);
+                                case "blocking" ->
+                                    new Policy(
+                                            Durability.LOSSLESS,
+                                            0,
+                                            0,
+                                            NoSyncReplicaPolicy.BLOCK,
+                                            Policy.DEFAULT_PRIORITY);
+                                case "available" -> Policy.AVAILABLE;
+                                default ->
+                                    throw line.error("durability is '" + parts[1]
+                                            + "' (must be lossless, degrading, blocking or available)");
+                            });
+                case "max-lag" ->
+                    policies = DefaultPolicies.of(new Policy(
+                            Durability.BOUNDED,
+                            line.millis(parts[1], "the limit"),
+                            0,
+                            NoSyncReplicaPolicy.WAIT,
+                            Policy.DEFAULT_PRIORITY));
+                case "block" -> {
+                    int initialMillis = line.millis(parts[1], "the wait after a failover");
+                    cooldown = new FailoverCooldown(initialMillis, 8 * initialMillis, 100 * initialMillis);
+                }
+                case "hook" ->
+                    hooks = new HookTimeouts(line.millis(parts[1], "the hook's time"), hooks.failoverMillis(), false);
+                case "hook-wait" ->
+                    hooks = new HookTimeouts(hooks.switchoverMillis(), line.millis(parts[1], "the wait"), false);
+                case "no-acknowledger" -> syncReplicaTimeout = line.millis(parts[1], "the patience");
+                default ->
+                    throw line.error(
+                            "unknown limit '" + parts[0]
+                                    + "' (known: silence, lease, gather, drain, durability, max-lag, no-acknowledger, block, hook, hook-wait)");
+            }
+            timeouts = new Timeouts(
+                    heartbeatTimeout,
+                    lease,
+                    100,
+                    replicaWait,
+                    new Timeouts.Waits(drain, 2_000, syncReplicaTimeout),
+                    policies,
+                    QuorumLossPolicy.HOLD,
+                    timeouts.massFailure(),
+                    cooldown,
+                    timeouts.readMaxLagMillis(),
+                    hooks);
+        }
+    }
+
+    private void electLeader(ScenarioLine line) {
+        Arbiter next = masters.get(masterName(line));
+        int term = line.number(line.argument(1, "term"), "a term");
+        line.requireAtMost(2);
+        depose();
+        Objects.requireNonNull(next).onLeaderStarted(term, nanos());
+        leader = next;
+    }
+
+    private String masterName(ScenarioLine line) {
+        String name = line.argument(0, "master");
+        if (!masters.containsKey(name)) {
+            throw line.error("'" + name + "' isn't a master (known: " + masters.keySet() + ")");
+        }
+        return name;
+    }
+
+    private void deposeLeader(ScenarioLine line) {
+        line.requireAtMost(0);
+        requireLeader(line);
+        depose();
+    }
+
+    private void depose() {
+        Arbiter previous = leader;
+        if (previous != null) {
+            previous.onLeaderStopped();
+        }
+        leader = null;
+        printedBlock = "";
+    }
+
+    private Arbiter requireLeader(ScenarioLine line) {
+        Arbiter currentLeader = leader;
+        if (currentLeader == null) {
+            throw line.error("nobody leads (say: leader m1 1)");
+        }
+        return currentLeader;
+    }
+
+    /** Adopts a group whose first member is the primary, and brings it to rest; only the end is in the transcript. */
+    private void adoptSteadyGroup(ScenarioLine line) {
+        requireLeader(line);
+        muted = true;
+        String primary = line.argument(0, "primary");
+        for (String name : line.arguments()) {
+            ScenarioAgent agent = agents.computeIfAbsent(name, n -> new ScenarioAgent(GROUP, n));
+            if (!name.equals(primary)) {
+                agent.set(line, "source", primary);
+            }
+        }
+        List<String> all = List.copyOf(agents.keySet());
+        tick(line, 2_500, all);
+        for (int i = 0; i < 8; i++) {
+            if (proposed != null) {
+                commit(line);
+            }
+            all.forEach(this::applyGoal);
+            agent(line, primary).set(line, "attached", Integer.toString(all.size() - 1));
+            requireLeader(line).onDnsVerified(GROUP, 1, Collections.emptySortedSet(), nanos());
+            tick(line, HEARTBEAT_MILLIS, all);
+        }
+        muted = false;
+        printGroup(line);
+        startMillis = nowMillis;
+    }
+
+    /** The member that a line tells something of. */
+    private String configureAgent(ScenarioLine line) {
+        String name = line.argument(0, "member");
+        ScenarioAgent agent = agents.computeIfAbsent(name, n -> new ScenarioAgent(GROUP, n));
+        for (String token : line.arguments().subList(1, line.arguments().size())) {
+            String[] parts = line.pair(token);
+            agent.set(line, parts[0], parts[1]);
+        }
+        return name;
+    }
+
+    private void sendHeartbeat(String name) {
+        deliver(name, Objects.requireNonNull(agents.get(name)).heartbeat());
+    }
+
+    private void deliver(String name, Heartbeat heartbeat) {
+        // No two heartbeats arrive at the same moment: rules ask which was first.
+        arrivals++;
+        boolean accepted = false;
+        for (Map.Entry<String, Arbiter> master : masters.entrySet()) {
+            if (unreachable.getOrDefault(master.getKey(), new TreeSet<>()).contains(name)) {
+                continue;
+            }
+            Arbiter arbiter = master.getValue();
+            Problem problem = arbiter.recordHeartbeat(heartbeat, nanos());
+            if (arbiter == leader) {
+                accepted = problem == null && arbiter.accepts(heartbeat);
+                if (problem != null) {
+                    print("not believed: " + problem);
+                }
+            }
+        }
+        Arbiter currentLeader = accepted && heartbeat.report().serverReached() ? leader : null;
+        ScenarioAgent agent = Objects.requireNonNull(agents.get(name));
+        Goal goal = currentLeader == null ? null : currentLeader.goal(GROUP, agent.member());
+        if (currentLeader == null || goal == null) {
+            return;
+        }
+        agent.onResponse(goal);
+        if (goal.leaseMillis() > 0) {
+            currentLeader.recordLeaseGrant(GROUP, agent.member(), goal, nanos());
+        }
+    }
+
+    private void applyGoal(String name) {
+        Arbiter currentLeader = leader;
+        ScenarioAgent agent = Objects.requireNonNull(agents.get(name));
+        Goal goal = currentLeader == null ? null : currentLeader.goal(GROUP, agent.member());
+        if (goal != null) {
+            agent.applyGoal(goal);
+        }
+        sendHeartbeat(name);
+    }
+
+    private void advanceTime(ScenarioLine line) {
+        int millis = line.millis(line.argument(0, "time"), "a time");
+        List<String> reporting = List.of();
+        if (line.arguments().size() > 1) {
+            if (!line.arguments().get(1).equals("hearing")) {
+                throw line.error(
+                        "'" + line.arguments().get(1) + "' isn't expected (wait MS [hearing MEMBER... | all])");
+            }
+            reporting =
+                    members(line, line.arguments().subList(2, line.arguments().size()));
+        }
+        tick(line, millis, reporting);
+    }
+
+    private void tick(ScenarioLine line, int millis, List<String> reporting) {
+        if (millis % HEARTBEAT_MILLIS != 0) {
+            throw line.error(millis + " ms isn't a whole number of heartbeats of " + HEARTBEAT_MILLIS + " ms");
+        }
+        for (int elapsed = 0; elapsed < millis; elapsed += HEARTBEAT_MILLIS) {
+            nowMillis += HEARTBEAT_MILLIS;
+            reporting.forEach(this::sendHeartbeat);
+            evaluate();
+        }
+    }
+
+    private List<String> members(ScenarioLine line, List<String> names) {
+        if (names.isEmpty()) {
+            throw line.error("the members are missing (names, or all)");
+        }
+        if (names.equals(List.of("all"))) {
+            return List.copyOf(agents.keySet());
+        }
+        names.forEach(name -> agent(line, name));
+        return names;
+    }
+
+    private ScenarioAgent agent(ScenarioLine line, String name) {
+        ScenarioAgent agent = agents.get(name);
+        if (agent == null) {
+            throw line.error("nothing was heard of '" + name + "' yet (known: " + agents.keySet() + ")");
+        }
+        return agent;
+    }
+
+    private void commit(ScenarioLine line) {
+        LogEntry entry = proposed;
+        if (entry == null) {
+            throw line.error("nothing is proposed");
+        }
+        line.requireAtMost(line.verb().equals("steady") ? Integer.MAX_VALUE : 0);
+        apply(entry);
+        endProposal();
+    }
+
+    private void fail(ScenarioLine line) {
+        if (proposed == null) {
+            throw line.error("nothing is proposed");
+        }
+        line.requireAtMost(0);
+        endProposal();
+    }
+
+    private void endProposal() {
+        Objects.requireNonNull(proposer).onProposalEnded(GROUP);
+        proposed = null;
+        proposer = null;
+    }
+
+    private void apply(LogEntry entry) {
+        ClusterState before = state;
+        index++;
+        state = entry.applyTo(state, index);
+        String violation = Invariants.findViolation(before, state, entry);
+        if (violation != null) {
+            throw new IllegalStateException("after " + entry + ": " + violation);
+        }
+        masters.values().forEach(master -> master.onApplied(state, nanos()));
+        if (state.equals(before)) {
+            print("log: it came too late and changes nothing");
+            return;
+        }
+        AuditEvent event = state.recentEvents().get(state.recentEvents().size() - 1);
+        print("log: " + event.kind() + " by " + event.by() + ": " + event.text());
+    }
+
+    private void replay(ScenarioLine line) {
+        int number = line.number(line.argument(0, "number"), "the number of a proposal since steady");
+        line.requireAtMost(1);
+        if (number < 1 || number > entries.size()) {
+            throw line.error("there are proposals 1 to " + entries.size());
+        }
+        apply(entries.get(number - 1));
+    }
+
+    private void runCommand(ScenarioLine line) {
+        Arbiter currentLeader = requireLeader(line);
+        List<String> args = new ArrayList<>(line.arguments());
+        boolean acceptDataLoss =
+                List.of("promote", "failover").contains(line.verb()) && args.remove("--accept-data-loss");
+        boolean fleet = args.remove("fleet");
+        long durationMillis = 0;
+        if (line.verb().equals("pause") && args.size() == 2 && args.get(0).equals("for")) {
+            durationMillis = line.number(args.get(1), "for how many ms");
+            args.clear();
+        }
+        boolean drillReason = args.remove("reason-says-drill");
+        boolean hasReason = !args.remove("without-reason");
+        String group = fleet ? "" : GROUP;
+        String reason = drillReason ? "drill: only in name" : hasReason ? "work on the rack" : "";
+        boolean needsArgument =
+                List.of("promote", "demote", "rebuild", "remove", "policy").contains(line.verb());
+        boolean allowsArgument = List.of("switchover", "failover").contains(line.verb());
+        if (args.size() != (needsArgument ? 1 : 0) && !(allowsArgument && args.size() == 1)) {
+            throw line.error(
+                    "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
+                            + " forget, release, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
+        }
+        Command command = switch (line.verb()) {
+            case "promote" -> new Command.Promote(group, args.get(0), acceptDataLoss, "ann", reason);
+            case "rebuild" -> new Command.Rebuild(group, args.get(0), null, "ann", reason);
+            case "remove" -> new Command.RemoveMember(group, args.get(0), "ann", reason);
+            case "switchover" -> new Command.Switchover(group, args.isEmpty() ? null : args.get(0), "ann", reason);
+            case "failover" ->
+                new Command.Failover(group, args.isEmpty() ? null : args.get(0), acceptDataLoss, "ann", reason);
+            case "demote" -> new Command.Demote(group, args.get(0), "ann", reason);
+            case "policy" ->
+                new Command.ChangePolicy(
+                        group,
+                        line.oneOf(Durability.class, args.get(0), "durability"),
+                        null,
+                        null,
+                        null,
+                        null,
+                        null,
+                        "ann",
+                        reason);
+            case "pause" -> new Command.Pause(group, "ann", reason, durationMillis);
+            case "forget" -> new Command.DeleteGroup(group, "ann", reason);
+            case "release" -> new Command.ReleaseGroup(group, "east", "ann", reason);
+            case "take-over" -> new Command.TakeOverGroup(group, false, "ann", reason);
+            case "ack" -> new Command.Acknowledge(group, "ann", reason);
+            default -> new Command.Resume(group, "ann", reason);
+        };
+        submit(currentLeader, command);
+    }
+
+    /** The confirmation of new hosts, each given as MEMBER=HOST. */
+    private Command confirmCommand(ScenarioLine line) {
+        TreeMap<String, MemberEntries.Move> moves = new TreeMap<>();
+        for (String token : line.arguments()) {
+            String[] parts = line.pair(token);
+            HostPort from =
+                    Objects.requireNonNull(state.group(GROUP)).member(parts[0]).address();
+            moves.put(parts[0], new MemberEntries.Move(from, ScenarioAgent.address(parts[1])));
+        }
+        return new Command.ConfirmAddresses(GROUP, moves, "ann", "new network");
+    }
+
+    /** MySQL servers at the addresses of these members; the last word may be a durability. */
+    private static Command registerCommand(ScenarioLine line) {
+        TreeSet<HostPort> members = new TreeSet<>();
+        Durability durability = null;
+        for (String token : line.arguments()) {
+            if (token.startsWith("durability=")) {
+                durability = line.oneOf(Durability.class, line.pair(token)[1], "durability");
+            } else {
+                members.add(ScenarioAgent.address(token));
+            }
+        }
+        return new Command.RegisterGroup(
+                "mysql",
+                PositionKind.MYSQL_GTID,
+                members,
+                new Command.ChangePolicy(GROUP, durability, null, null, null, null, null, "ann", "moving over"));
+    }
+
+    /** NAME, and pause, resume, evacuate, stop, return or end. */
+    private static Command siteCommand(ScenarioLine line) {
+        line.requireAtMost(2);
+        String site = line.argument(0, "site");
+        String action = line.argument(1, "act");
+        return switch (action) {
+            case "pause" -> new Command.PauseSite(site, "ann", "work on the power", 0);
+            case "resume" -> new Command.ResumeSite(site, "ann", "the power is back");
+            default ->
+                new Command.Evacuate(
+                        site, line.oneOf(Evacuation.Action.class, action, "act"), 4, "ann", "work on the power");
+        };
+    }
+
+    /** NAME, and removed, primary, replicas, or MEMBER[,MEMBER] fall-back=WORD. */
+    private static Command trafficClassCommand(ScenarioLine line) {
+        line.requireAtMost(3);
+        String rule = line.argument(1, "rule");
+        TrafficClass trafficClass = switch (rule) {
+            case "removed" -> TrafficClass.REMOVED;
+            case "primary", "replicas" ->
+                new TrafficClass(
+                        line.oneOf(TrafficClass.Target.class, rule, "rule"),
+                        new TreeSet<>(),
+                        TrafficClass.Fallback.NONE);
+            default ->
+                new TrafficClass(
+                        TrafficClass.Target.MEMBERS,
+                        new TreeSet<>(List.of(rule.split(","))),
+                        line.oneOf(
+                                TrafficClass.Fallback.class, line.pair(line.argument(2, "fall-back"))[1], "fall-back"));
+        };
+        return new Command.SetTrafficClass(GROUP, line.argument(0, "name"), trafficClass, "ann", "the sale");
+    }
+
+    private void submit(Arbiter currentLeader, Command command) {
+        CommandOutcome outcome = currentLeader.submitCommand(command, nanos(), wallMillis());
+        LogEntry entry = outcome.entry();
+        print((entry == null ? "refused: " : "accepted: ") + outcome.message());
+        if (entry != null) {
+            recordProposal(currentLeader, entry);
+            print("proposes " + describeEntry(entry));
+        }
+    }
+
+    private void recordProposal(Arbiter master, LogEntry entry) {
+        proposed = entry;
+        proposer = master;
+        if (!muted) {
+            entries.add(entry);
+        }
+    }
+
+    /** What the leader's thread does after each input: looks at the group, and at what its members should be told. */
+    private void evaluate() {
+        for (Arbiter master : masters.values()) {
+            if (master != leader) {
+                master.decide(nanos(), wallMillis());
+            }
+        }
+        Arbiter currentLeader = leader;
+        if (currentLeader == null) {
+            return;
+        }
+        LogEntry entry = currentLeader.decide(GROUP, nanos(), wallMillis());
+        if (entry == null) {
+            // As with each tick, when the groups are asked in the order of their importance.
+            entry = currentLeader.decide(nanos(), wallMillis()).stream()
+                    .findFirst()
+                    .orElse(null);
+        }
+        if (entry != null) {
+            Explanation fired = decisiveExplanation(currentLeader);
+            recordProposal(currentLeader, entry);
+            print(fired.rule() + " acts: " + fired.message());
+            print("proposes " + describeEntry(entry));
+            printedBlock = "";
+        } else if (proposed == null) {
+            Explanation decisive = decisiveExplanation(currentLeader);
+            // A time that grows with each heartbeat is no news.
+            String blockText = decisive.outcome().equals("holds")
+                    ? decisive.rule() + " " + decisive.message().replaceAll("[0-9]+ ms", "N ms")
+                    : "";
+            if (!blockText.isEmpty() && !blockText.equals(printedBlock)) {
+                print(decisive);
+            }
+            printedBlock = blockText;
+        }
+        TreeSet<String> members = new TreeSet<>();
+        agents.values().forEach(agent -> members.add(agent.member()));
+        for (String member : members) {
+            Goal goal = currentLeader.goal(GROUP, member);
+            String text = goal == null ? "" : describeGoal(goal);
+            if (goal != null && !text.equals(printedGoals.get(member))) {
+                print("goal of " + member + ": " + text);
+                printedGoals.put(member, text);
+            }
+        }
+    }
+
+    /** The rule that acts or holds, or the last one. */
+    private Explanation decisiveExplanation(Arbiter currentLeader) {
+        List<Explanation> all = currentLeader.explain(GROUP, nanos(), wallMillis());
+        for (Explanation explanation : all) {
+            if (explanation.outcome().equals("acts") || explanation.outcome().equals("holds")) {
+                return explanation;
+            }
+        }
+        return all.get(all.size() - 1);
+    }
+
+    private void printExplanation(ScenarioLine line) {
+        Arbiter currentLeader = requireLeader(line);
+        line.requireAtMost(1);
+        List<Explanation> all = currentLeader.explain(GROUP, nanos(), wallMillis());
+        if (line.arguments().isEmpty()) {
+            all.forEach(this::print);
+            return;
+        }
+        String ruleName = line.arguments().get(0);
+        List<Explanation> matching =
+                all.stream().filter(e -> e.rule().name().equals(ruleName)).toList();
+        if (matching.isEmpty()) {
+            throw line.error("'" + ruleName + "' isn't a rule (known: " + List.of(Rule.values()) + ")");
+        }
+        matching.forEach(this::print);
+    }
+
+    /** As hactl status shows them. */
+    private void printProblems(ScenarioLine line) {
+        line.requireAtMost(0);
+        GroupSummary summary =
+                new GroupSummaryCache().get(requireLeader(line), MASTER_INFO, GROUP, nanos(), wallMillis());
+        print("the group is " + summary.state());
+        summary.problems().forEach(this::print);
+    }
+
+    private void print(Problem problem) {
+        print(problem.severity() + " " + problem + (problem.command().isEmpty() ? "" : " -> " + problem.command()));
+    }
+
+    /** Prints the outage of each switch as the API reports it, oldest first. */
+    private void printOutages(ScenarioLine line) {
+        line.requireAtMost(0);
+        AdminBackend.LogQuery query = new AdminBackend.LogQuery(GROUP, 0, 100, 0, 0, Long.MAX_VALUE, null, null, null);
+        List<SwitchView> switches;
+        try {
+            switches = new ArrayList<>(Views.auditLog(state.recentEvents(), state, MASTER_INFO, query)
+                    .switches());
+        } catch (AdminException e) {
+            throw line.error("the log can't be read: " + e.getMessage());
+        }
+        Collections.reverse(switches);
+        for (SwitchView switchView : switches) {
+            OutageView outage = switchView.times().outage();
+            print("epoch " + switchView.epoch() + ", " + switchView.kind()
+                    + (switchView.origin().drill() ? " (drill)" : "") + ", "
+                    + switchView.outcome() + ": "
+                    + (outage == null
+                            ? "no outage"
+                            : "total " + outage.totalMillis() + ", detection " + outage.detectionMillis()
+                                    + ", failover " + outage.failoverMillis()
+                                    + (outage.lowerBound() ? ", lower bound" : "")));
+        }
+    }
+
+    /** A master restarts as a follower, and has not applied its snapshot yet. */
+    private Arbiter restart(ScenarioLine line) {
+        String name = masterName(line);
+        line.requireAtMost(1);
+        if (masters.get(name) == leader) {
+            depose();
+        }
+        StateCodec codec = new StateCodec();
+        try {
+            state = codec.state(codec.state(state));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        Arbiter restarted = new Arbiter(timeouts, Masters.SINGLE, nanos());
+        masters.put(name, restarted);
+        return restarted;
+    }
+
+    /** All masters start again with the state of the last {@code backup}, or empty if there was none. */
+    private void restore(ScenarioLine line) {
+        line.requireAtMost(0);
+        depose();
+        proposed = null;
+        state = backup;
+        printedGoals.clear();
+        masters.replaceAll((name, previous) -> new Arbiter(timeouts, Masters.SINGLE, nanos()));
+        masters.values().forEach(master -> master.onApplied(state, nanos()));
+    }
+
+    private void print(Explanation explanation) {
+        print(explanation.rule() + " " + explanation.outcome()
+                + (explanation.message().isEmpty() ? "" : ": " + explanation.message()));
+    }
+
+    /** The hook before the newest switch has ended: ended, or veto. */
+    private void finishHook(ScenarioLine line) {
+        line.requireAtMost(1);
+        String result = line.argument(0, "end");
+        if (!List.of("ended", "veto").contains(result)) {
+            throw line.error("'" + result + "' (must be ended or veto)");
+        }
+        Group group = state.group(GROUP);
+        PendingHooks.Switch activeSwitch =
+                group == null ? null : group.pendingHooks().inProgress();
+        if (activeSwitch == null) {
+            throw line.error("no switch is under way");
+        }
+        requireLeader(line)
+                .onHookFinished(
+                        GROUP, activeSwitch.index(), result.equals("veto") ? "vetoed: the backup isn't done" : "");
+    }
+
+    private void printGroup(ScenarioLine line) {
+        line.requireAtMost(line.verb().equals("steady") ? Integer.MAX_VALUE : 0);
+        Group group = state.group(GROUP);
+        if (group == null) {
+            print("the group isn't adopted");
+            return;
+        }
+        print("group: epoch " + group.epoch() + ", primary " + group.primary() + ", " + describePhase(group.phase())
+                + ", commits wait for " + group.requiredAcks() + ", DNS shows epoch "
+                + group.dns().publishedEpoch()
+                + (group.maintenance().pause() == null ? "" : ", paused")
+                + (group.floor().isEmpty() ? "" : ", floor " + group.floor()));
+        print("members: "
+                + group.members().values().stream()
+                        .map(MasterScenario::describeMember)
+                        .collect(Collectors.joining(", ")));
+        Arbiter currentLeader = leader;
+        if (currentLeader != null) {
+            currentLeader.reportsOf(GROUP).values().forEach(lastReport -> printCluster(currentLeader, lastReport));
+        }
+    }
+
+    private void printCluster(Arbiter currentLeader, ReceivedReport lastReport) {
+        MemberReport report = lastReport.report();
+        ClusterNode node = report.node();
+        if (node == null) {
+            return;
+        }
+        if (nanos() - lastReport.arrivedNanos() >= timeouts.heartbeatTimeoutMillis() * 1_000_000L) {
+            print("cluster " + report.member() + ": nobody speaks for it; of its nodes "
+                    + String.join("; ", currentLeader.describeNodes(GROUP, report.member(), nanos())));
+        } else {
+            print("cluster " + report.member() + ": clients find it at "
+                    + String.join(", ", node.nodes().keySet())
+                    + report.problems().stream().map(p -> "; " + p).collect(Collectors.joining()));
+        }
+    }
+
+    /** Whom the leader finds well now, committed at once, and what the zone shall therefore say of the group. */
+    private void printDns(ScenarioLine line) {
+        line.requireAtMost(0);
+        Arbiter currentLeader = requireLeader(line);
+        LogEntry entry = currentLeader.decideServing(nanos(), wallMillis());
+        if (entry != null) {
+            apply(entry);
+            currentLeader.onProposalEnded(entry.group());
+        }
+        // Names lead to IP addresses only, and transcripts call hosts by their members.
+        Group group = Objects.requireNonNull(state.group(GROUP));
+        TreeMap<String, String> hostsByAddress = new TreeMap<>();
+        TreeMap<String, SortedSet<String>> addresses = new TreeMap<>();
+        for (String member : group.members().keySet()) {
+            for (String host : group.hostsOf(member)) {
+                String address = "10.0.0." + (100 + hostsByAddress.size());
+                hostsByAddress.put(address, host);
+                addresses.computeIfAbsent(member, name -> new TreeSet<>()).add(address);
+            }
+        }
+        ClusterState withAddresses = new DnsEntries.ServingChanged(
+                        new TreeMap<>(Map.of(
+                                GROUP, new ServingMembers(group.dns().serving().healthy(), addresses))),
+                        wallMillis())
+                .applyTo(state, Long.MAX_VALUE);
+        GroupRecordPlanner.Plan plan = new GroupRecordPlanner("{group}-rw", "{group}-ro", 1)
+                .plan(Objects.requireNonNull(withAddresses.group(GROUP)));
+        print("epoch " + plan.records().epoch());
+        plan.records()
+                .names()
+                .forEach(name -> print(name.name() + " -> "
+                        + name.addresses().stream()
+                                .map(hostsByAddress::get)
+                                .sorted()
+                                .toList()));
+        plan.problems().forEach(this::print);
+    }
+
+    private static String describeMember(Member member) {
+        return member.name() + " " + member.status().name().toLowerCase(Locale.ROOT);
+    }
+
+    private static String describePhase(Phase phase) {
+        return phase.getClass().getSimpleName().toLowerCase(Locale.ROOT);
+    }
+
+    private static String describeGoal(Goal goal) {
+        return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
+                + (goal.source() == null ? "" : ", source " + goal.source().host())
+                + (goal.sendsAcks() ? ", acknowledges" : "")
+                + (goal.targetPosition().isEmpty() ? "" : ", up to " + goal.targetPosition())
+                + (goal.leaseMillis() == 0
+                        ? ""
+                        : ", lease " + goal.leaseMillis() + " ms, commits wait for " + goal.requiredAcks())
+                + (goal.peers().peers().isEmpty()
+                        ? ""
+                        : ", peers " + goal.peers().names()
+                                + (goal.peers().leaseEnabled() ? " may permit it to go on" : " are to be known"))
+                + " (" + goal.reason() + ")";
+    }
+
+    private static String describeEntry(LogEntry entry) {
+        String suffix = "";
+        if (entry instanceof SwitchEntries.CandidateSelected selected) {
+            suffix = ": " + selected.candidate() + " up to " + selected.targetPosition() + ", behind it: "
+                    + selected.compatible();
+        }
+        return ScenarioFile.kind(entry.getClass()) + suffix;
+    }
+
+    private void print(String text) {
+        if (!muted) {
+            out.print(nowMillis - startMillis, GtidShorthand.abbreviate(text));
+        }
+    }
+
+    private long nanos() {
+        return nowMillis * 1_000_000 + arrivals;
+    }
+
+    private long wallMillis() {
+        return WALL_CLOCK_START_MILLIS + nowMillis;
+    }
+}

@@ -1,0 +1,418 @@
+package org.haarbiter.master.scenario;
+
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PriorPosition;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.scenario.ScenarioLine;
+import org.jspecify.annotations.Nullable;
+
+/** What a scripted agent will say of its server next. A setting stays until another line changes it. */
+final class ScenarioAgent {
+    /** The words a script may set. */
+    static final String SETTINGS =
+            "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
+                    + " accepted, sealed, fenced, open, attached, connections, required, waiting, complete, electable, priority, engine, listens, remembered, stored, foreign, promised,"
+                    + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
+                    + " unconfirmed, prior, slack, rolled-back, readers, version, uncopied, maxmemory, overfull";
+
+    private final String group;
+    private final String name;
+    private String host;
+    private long session = 1;
+    private long sequence;
+    private long acceptedTerm;
+    private long acceptedEpoch;
+    private long answeredSequence;
+    private long probedAfterSequence;
+    private boolean probed = true;
+    private int process = 1;
+    private boolean connected = true;
+    private long lostMillis = -1;
+    private boolean empty;
+    private boolean unconfirmedStart;
+    private PriorPosition prior = PriorPosition.NONE;
+    private boolean refusesReaders;
+    private ServerState state = ServerState.RUNNING;
+    private String detail = "";
+    private String version = "1";
+    private ConfigSnapshot config = ConfigSnapshot.UNKNOWN;
+    private String site;
+    private PositionKind kind = PositionKind.MYSQL_GTID;
+    private boolean writable;
+    private @Nullable HostPort source;
+    private boolean receiving;
+    private boolean applying = true;
+    private long sourceLastSeenMillis = -1;
+    private boolean sourceLost;
+    private long lagMillis;
+    private String received = "a:1-100";
+    private String applied = "";
+    private long sealedEpoch;
+    private long fencedEpoch;
+    private long writableEpoch;
+    private int syncReplicas;
+    private @Nullable List<ReplicaConnections.Connection> connections;
+    private int requiredAcks;
+    private long waitingMillis;
+    private boolean historyComplete = true;
+    private int priority = 100;
+    private boolean acceptsPeerRequests;
+    private List<String> leasePeers = List.of();
+    private long rememberedEpoch;
+    private EpochStamp stamp = EpochStamp.NONE;
+    private boolean leaseGranted;
+    private long leaseRequestMillis = -1;
+    private boolean rebuilding;
+    private String errantTransactions = "";
+    private String purged = "";
+    private long electedTerm;
+    private List<String> nodes = List.of();
+    private List<Problem> blockers = List.of();
+    private List<Problem> problems = List.of();
+    private final TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
+
+    /** @param name of a member; of one node of a cluster MEMBER/NODE; of a clone MEMBER@HOST */
+    ScenarioAgent(String group, String name) {
+        this(group, name, "north");
+    }
+
+    ScenarioAgent(String group, String name, String site) {
+        this.group = group;
+        this.name = name;
+        this.site = site;
+        this.host = name.contains("@") ? name.substring(name.indexOf('@') + 1) : member();
+    }
+
+    /** The member that it speaks for, or whose node it is beside. */
+    String member() {
+        if (name.contains("@")) {
+            return name.substring(0, name.indexOf('@'));
+        }
+        return name.contains("/") ? name.substring(0, name.indexOf('/')) : name;
+    }
+
+    private @Nullable ClusterNode node() {
+        if (!name.contains("/")) {
+            return null;
+        }
+        TreeMap<String, HostPort> nodeAddresses = new TreeMap<>();
+        nodes.forEach(node -> nodeAddresses.put(node, new HostPort(node + "." + member(), 9200)));
+        return new ClusterNode(
+                name.substring(name.indexOf('/') + 1),
+                electedTerm,
+                "cluster-" + process + "-of-" + member(),
+                nodeAddresses,
+                List.of());
+    }
+
+    void killServer() {
+        state = ServerState.DEAD;
+        detail = "killed";
+    }
+
+    static HostPort address(String member) {
+        return member.contains(":") ? HostPort.parse(member) : new HostPort(member, 3306);
+    }
+
+    private void setConnectivityFailures(String members, ConnectivityFailure failure) {
+        connectivityFailures.clear();
+        if (!members.equals("none")) {
+            List.of(members.split(",", -1)).forEach(member -> connectivityFailures.put(member, failure));
+        }
+    }
+
+    /** One problem for each message of a comma-separated list; none for {@code none}. */
+    private static List<Problem> problems(Severity severity, String messages) {
+        return messages.equals("none")
+                ? List.of()
+                : Stream.of(messages.split(",", -1))
+                        .map(message -> new Problem(
+                                ProblemCode.UNSAFE_SERVER_SETTING, severity, "", message.replace('_', ' '), "", ""))
+                        .toList();
+    }
+
+    void set(ScenarioLine line, String setting, String value) {
+        switch (setting) {
+            case "state" -> {
+                state = line.oneOf(ServerState.class, value, setting);
+                detail = state == ServerState.RUNNING ? "" : "it is " + value;
+            }
+            case "detail" -> detail = value.replace('_', ' ');
+            case "restart" -> {
+                // A restarted server comes up fenced, under another process identity.
+                process = line.number(value, "a process number");
+                state = ServerState.RUNNING;
+                detail = "";
+                writable = false;
+                receiving = false;
+                writableEpoch = 0;
+                sealedEpoch = 0;
+                fencedEpoch = 0;
+            }
+            case "agent" -> {
+                session = line.number(value, "an agent's session");
+                sequence = 0;
+                acceptedTerm = 0;
+                acceptedEpoch = 0;
+                answeredSequence = 0;
+                probedAfterSequence = 0;
+            }
+            case "reached" -> {
+                connected = line.yesOrNo(value, setting);
+                state = connected ? ServerState.RUNNING : ServerState.UNKNOWN;
+            }
+            case "lost" -> lostMillis = value.equals("unknown") ? -1 : line.millis(value, "a time");
+            case "unconfirmed" -> unconfirmedStart = line.yesOrNo(value, setting);
+            case "prior" -> prior = new PriorPosition(value, prior.slack(), prior.rolledBack());
+            case "slack" ->
+                prior = new PriorPosition(
+                        prior.position(), line.number(value, "a number of bytes"), prior.rolledBack());
+            case "rolled-back" ->
+                prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
+            case "empty" -> empty = line.yesOrNo(value, setting);
+            case "readers" -> refusesReaders = !line.yesOrNo(value, setting);
+            case "site" -> site = value;
+            case "version" -> version = value;
+            case "uncopied" ->
+                config = value.equals("none")
+                        ? ConfigSnapshot.UNKNOWN
+                        : ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.UNCLONED_TABLES, value);
+            case "maxmemory", "overfull" -> config = config.with(setting, value);
+            case "engine" ->
+                kind = switch (value) {
+                    case "mysql" -> PositionKind.MYSQL_GTID;
+                    case "mariadb" -> PositionKind.MARIADB_GTID;
+                    case "redis" -> PositionKind.REPLICATION_OFFSET;
+                    case "elasticsearch" -> PositionKind.STREAM_OFFSETS;
+                    default ->
+                        throw line.error("engine is '" + value + "' (must be mysql, mariadb, redis or elasticsearch)");
+                };
+            case "address" -> host = value;
+            case "writable" -> writable = line.yesOrNo(value, setting);
+            case "source" -> {
+                source = value.equals("none") ? null : address(value);
+                receiving = source != null;
+                sourceLastSeenMillis = receiving ? 0 : -1;
+            }
+            case "probed" -> probed = line.yesOrNo(value, setting);
+            case "receiving" -> receiving = line.yesOrNo(value, setting);
+            case "applying" -> applying = line.yesOrNo(value, setting);
+            case "heard" -> sourceLastSeenMillis = line.millis(value, "how long ago the source was heard");
+            case "lag" -> lagMillis = line.millis(value, "how far the server is behind");
+            case "received" -> received = value;
+            case "applied" -> applied = value;
+            case "sealed" -> sealedEpoch = line.number(value, "an epoch");
+            case "fenced" -> fencedEpoch = line.number(value, "an epoch");
+            case "accepted" -> acceptedEpoch = line.number(value, "an epoch");
+            case "open" -> writableEpoch = line.number(value, "an epoch");
+            case "attached" -> syncReplicas = line.number(value, "a number of acknowledgers");
+            case "connections" ->
+                connections =
+                        Stream.of(value.split(",", -1)).map(this::connection).toList();
+            case "required" -> requiredAcks = line.number(value, "a number of acknowledgers");
+            case "waiting" -> waitingMillis = line.millis(value, "how long commits have waited");
+            case "complete" -> historyComplete = line.yesOrNo(value, setting);
+            case "listens" -> acceptsPeerRequests = line.yesOrNo(value, setting);
+            case "remembered" -> rememberedEpoch = line.number(value, "an epoch");
+            case "stored" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
+            case "foreign" -> stamp = new EpochStamp(-1, line.number(value, "an epoch"), 1, 1, member());
+            case "promised" -> leaseGranted = line.yesOrNo(value, setting);
+            case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
+            case "surplus" -> errantTransactions = value.replace('_', ' ');
+            case "obstacle" -> blockers = problems(Severity.WARNING, value);
+            case "unsupported" ->
+                blockers = List.of(Problem.critical(
+                        ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
+            case "full" ->
+                problems = List.of(Problem.warning(ProblemCode.DISK_FULL, "The disk of " + value + " is full.", ""));
+            case "warning" -> problems = problems(Severity.WARNING, value);
+            case "info" -> problems = problems(Severity.INFO, value);
+            case "unreached" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));
+            case "refused" ->
+                setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
+            case "purged" -> purged = value;
+            case "elected" -> electedTerm = line.number(value, "a term; 0 for another node");
+            case "nodes" -> nodes = List.of(value.split(",", -1));
+            case "asked" -> leaseRequestMillis = line.millis(value, "how long ago the primary's agent asked");
+            case "electable" -> priority = line.yesOrNo(value, setting) ? 100 : 0;
+            case "priority" -> priority = Math.toIntExact(line.number(value, "a priority"));
+            default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
+        }
+    }
+
+    /** The agent has converged to its goal. */
+    void applyGoal(Goal goal) {
+        switch (goal.role()) {
+            case OBSERVE -> {}
+            case PRIMARY -> {
+                writableEpoch = goal.epoch();
+                writable = true;
+                sealedEpoch = 0;
+                fencedEpoch = 0;
+                source = null;
+                receiving = false;
+                sourceLastSeenMillis = -1;
+                requiredAcks = goal.requiredAcks();
+                historyComplete = true;
+                unconfirmedStart = false;
+                prior = PriorPosition.NONE;
+            }
+            case REPLICA -> {
+                writableEpoch = 0;
+                writable = false;
+                sealedEpoch = 0;
+                fencedEpoch = 0;
+                source = goal.source();
+                receiving = true;
+                sourceLastSeenMillis = 0;
+            }
+            case SEALED -> {
+                sealedEpoch = goal.epoch();
+                receiving = false;
+            }
+            case FENCED, REBUILT -> {
+                fencedEpoch = goal.epoch();
+                sealedEpoch = goal.epoch();
+                writableEpoch = 0;
+                writable = false;
+                receiving = false;
+            }
+            case KILLED -> {
+                state = ServerState.DEAD;
+                detail = "killed for a drill";
+                writableEpoch = 0;
+                writable = false;
+                receiving = false;
+            }
+            case DRAINED -> {
+                fencedEpoch = goal.epoch();
+                writableEpoch = 0;
+                writable = false;
+            }
+        }
+    }
+
+    /** The leader has answered the last heartbeat; the agent looks at its server before the next one. */
+    void onResponse(Goal goal) {
+        if (!goal.supersedes(acceptedTerm, acceptedEpoch) || goal.epoch() < acceptedEpoch) {
+            return;
+        }
+        if (goal.term() != acceptedTerm) {
+            probedAfterSequence = 0;
+        }
+        acceptedTerm = goal.term();
+        acceptedEpoch = goal.epoch();
+        stamp = goal.stamp().isAfter(stamp) ? goal.stamp() : stamp;
+        leasePeers = goal.peers().names();
+        answeredSequence = sequence;
+    }
+
+    /** From now on the replica reports no contact with its source, whatever goal it obeys. */
+    void loseSource() {
+        sourceLost = true;
+    }
+
+    Heartbeat heartbeat() {
+        if (state == ServerState.RUNNING && acceptedTerm > 0 && probed) {
+            probedAfterSequence = answeredSequence;
+        }
+        sequence++;
+        return new Heartbeat(
+                session,
+                sequence,
+                probedAfterSequence,
+                new MemberReport(
+                        new MemberReport.Identity(
+                                group,
+                                member(),
+                                site,
+                                switch (kind) {
+                                    case MYSQL_GTID -> "mysql";
+                                    case MARIADB_GTID -> "mariadb";
+                                    case REPLICATION_OFFSET -> "redis";
+                                    case STREAM_OFFSETS -> "elasticsearch";
+                                },
+                                kind,
+                                address(host)),
+                        new ServerStatus(
+                                state,
+                                detail,
+                                connected ? "process-" + process + "-of-" + name : "",
+                                serverId(member()),
+                                version,
+                                writable),
+                        new ReplicationStatus(
+                                source,
+                                receiving,
+                                applying,
+                                GtidShorthand.expand(received),
+                                GtidShorthand.expand(applied.isEmpty() ? received : applied),
+                                lagMillis,
+                                sourceLost ? -1 : sourceLastSeenMillis),
+                        new MemberReport.Epochs(acceptedTerm, acceptedEpoch, sealedEpoch, fencedEpoch, writableEpoch),
+                        new AckStatus(
+                                syncReplicas,
+                                requiredAcks,
+                                waitingMillis,
+                                connections == null
+                                        ? ReplicaConnections.UNKNOWN
+                                        : ReplicaConnections.of(syncReplicas, connections)),
+                        new MemberReport.DataStatus(historyComplete, rebuilding, errantTransactions, unconfirmedStart),
+                        priority,
+                        peerLeaseStatus(),
+                        WatchdogStatus.NONE,
+                        node(),
+                        problems,
+                        new Eligibility(blockers, connectivityFailures, GtidShorthand.expand(purged), lostMillis, empty)
+                                .withRejectsReads(refusesReaders)
+                                .withPrior(prior)
+                                .withConfig(config)));
+    }
+
+    /** Of db1 all a's, of db2 all b's and so on: what they write is {@code a:1}, {@code b:1}. */
+    /** The connection of a member, or of a client at another address that gives no identity. */
+    private ReplicaConnections.Connection connection(String client) {
+        boolean isMember = client.startsWith("db");
+        return new ReplicaConnections.Connection(
+                isMember && kind.gtidBased() ? serverId(client) : "",
+                isMember ? address(client).toString() : client);
+    }
+
+    private String serverId(String member) {
+        boolean hasUuid = kind == PositionKind.MYSQL_GTID && member.matches("db[1-6]");
+        return hasUuid ? GtidShorthand.serverUuid((char) ('a' + member.charAt(2) - '1')) : "server-of-" + member;
+    }
+
+    private PeerLeaseStatus peerLeaseStatus() {
+        return acceptsPeerRequests
+                ? new PeerLeaseStatus(
+                        new HostPort(member(), 7401),
+                        leasePeers,
+                        rememberedEpoch,
+                        leaseGranted,
+                        leaseRequestMillis,
+                        stamp)
+                : new PeerLeaseStatus(null, List.of(), 0, false, -1, stamp);
+    }
+}

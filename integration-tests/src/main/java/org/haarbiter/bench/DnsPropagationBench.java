@@ -1,0 +1,207 @@
+package org.haarbiter.bench;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.DnsRecordSpec;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.DnsPrimaryResolver;
+import org.haarbiter.testkit.cluster.Distribution;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Name;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/**
+ * Measures how soon every DNS server answers with what the masters have committed. The servers are the masters' own, and a BIND that
+ * copies the zone from them. Beside them runs a real group at rest, whose agents are heard by all masters.
+ */
+@Command(
+        name = "names",
+        mixinStandardHelpOptions = true,
+        description = "Times the way of a change from the log to every DNS server.")
+public final class DnsPropagationBench implements Callable<Integer> {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(2);
+    private static final int MEMBERS = 3;
+    private static final int WARM_UP_RUNS = 20;
+    private static final long PAUSE_NANOS = 50_000_000;
+
+    /** The polling interval, which is finer than the figures. Without any pause the bench would measure its four clients. */
+    private static final long POLL_NANOS = 1_000_000;
+
+    @Option(names = "--runs", description = "changes (default: ${DEFAULT-VALUE})", defaultValue = "200")
+    private int runs = 200;
+
+    @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
+    private String profile = "normal";
+
+    @Option(names = "--json", description = "the last line is one JSON object")
+    private boolean json;
+
+    /** Prints the figures. */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new DnsPropagationBench()).execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws IOException, SQLException {
+        if (runs < 1) {
+            System.err.println("--runs: " + runs + " (must be 1 or more)");
+            return CommandLine.ExitCode.USAGE;
+        }
+        System.out.println("conditions: profile " + profile);
+        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-names-");
+        TestClusterSpec spec = new TestClusterSpec(
+                        TestClusterSpec.Engine.MARIADB, MEMBERS, workDir, false, 3, profile, "lossless", "")
+                .withEmbeddedDns();
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
+            return measure(cluster);
+        }
+    }
+
+    private int measure(TestCluster cluster) throws IOException {
+        String leader = cluster.awaitLeader(TIMEOUT);
+        List<Poller> pollers = new ArrayList<>();
+        for (int i = 0; i < cluster.masterNames().size(); i++) {
+            String master = cluster.masterNames().get(i);
+            pollers.add(new Poller(
+                    master.equals(leader) ? "the leader" : "the slower of the others",
+                    cluster.masterDnsAddresses().get(i)));
+        }
+        pollers.add(new Poller("BIND, which copies the zone", cluster.dns().address()));
+        double[] firstServerMillis = new double[runs];
+        Map<String, double[]> delays = new LinkedHashMap<>();
+        pollers.forEach(poller -> poller.start());
+        try {
+            for (int run = -WARM_UP_RUNS; run < runs; run++) {
+                String value = "10.9." + (run + WARM_UP_RUNS) / 250 + "." + (1 + (run + WARM_UP_RUNS) % 250);
+                pollers.forEach(poller -> poller.expect(value));
+                long requestNanos = System.nanoTime();
+                CommandResult result = cluster.api()
+                        .command(new AdminCommand.SetRecords(
+                                new DnsRecordSpec("probe", "A", "", 1, List.of(value)), "bench", "a change"));
+                if (!result.accepted()) {
+                    throw new IOException("not accepted: " + result.sentence());
+                }
+                long firstSeenNanos = Long.MAX_VALUE;
+                for (Poller poller : pollers) {
+                    firstSeenNanos = Math.min(firstSeenNanos, poller.awaitSeenNanos());
+                }
+                if (run >= 0) {
+                    firstServerMillis[run] = (firstSeenNanos - requestNanos) / 1e6;
+                    for (Poller poller : pollers) {
+                        double[] millis = delays.computeIfAbsent(poller.label, w -> new double[runs]);
+                        millis[run] = Math.max(millis[run], (poller.awaitSeenNanos() - firstSeenNanos) / 1e6);
+                    }
+                }
+                LockSupport.parkNanos(PAUSE_NANOS);
+            }
+        } finally {
+            pollers.forEach(Poller::stop);
+        }
+        return report(firstServerMillis, delays);
+    }
+
+    private int report(double[] firstServerMillis, Map<String, double[]> delays) throws IOException {
+        Map<String, Object> values = new LinkedHashMap<>();
+        values.put("profile", profile);
+        values.put("runs", runs);
+        values.put(
+                "first_server_ms", summarize("asked for by HTTP, committed, in the first server", firstServerMillis));
+        for (Map.Entry<String, double[]> entry : delays.entrySet()) {
+            values.put(
+                    entry.getKey().replaceAll("[^A-Za-z]+", "_") + "_ms",
+                    summarize("after the first, in " + entry.getKey(), entry.getValue()));
+        }
+        if (json) {
+            System.out.println(new ObjectMapper().writeValueAsString(values));
+        }
+        return 0;
+    }
+
+    private static Distribution summarize(String label, double[] values) {
+        Distribution distribution = Distribution.of(values);
+        distribution.print(String.format(Locale.ROOT, "%-52s", label));
+        return distribution;
+    }
+
+    /** Asks one server again and again. */
+    private static final class Poller {
+        final String label;
+        private final HostPort server;
+        private final Thread thread;
+        private volatile String expected = "";
+        private volatile long seenNanos;
+        private volatile @Nullable IOException failure;
+        private volatile boolean stopped;
+
+        Poller(String label, HostPort server) {
+            this.label = label;
+            this.server = server;
+            this.thread = new Thread(this::poll, "watch-" + server);
+        }
+
+        void start() {
+            thread.setDaemon(true);
+            thread.start();
+        }
+
+        void stop() {
+            stopped = true;
+        }
+
+        /** Sets the value that the watch looks for from now on. */
+        void expect(String value) {
+            seenNanos = 0;
+            expected = value;
+        }
+
+        /** The time at which the awaited value was seen, on {@link System#nanoTime}. */
+        long awaitSeenNanos() throws IOException {
+            long deadline = System.nanoTime() + TIMEOUT.toNanos();
+            while (seenNanos == 0) {
+                IOException error = failure;
+                if (error != null) {
+                    throw error;
+                }
+                if (System.nanoTime() - deadline > 0) {
+                    throw new IOException(server + " doesn't say " + expected + " within " + TIMEOUT);
+                }
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+            return seenNanos;
+        }
+
+        private void poll() {
+            try (DnsPrimaryResolver resolver = new DnsPrimaryResolver(
+                    server, Name.fromString("probe." + TestCluster.ZONE + ".", Name.root), RESPONSE_TIMEOUT)) {
+                while (!stopped) {
+                    String target = expected;
+                    if (seenNanos == 0 && resolver.resolve().equals(Optional.of(target)) && target.equals(expected)) {
+                        seenNanos = System.nanoTime();
+                    }
+                    LockSupport.parkNanos(POLL_NANOS);
+                }
+            } catch (IOException e) {
+                failure = e;
+            }
+        }
+    }
+}

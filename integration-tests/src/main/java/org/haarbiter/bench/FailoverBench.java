@@ -1,0 +1,480 @@
+package org.haarbiter.bench;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.ToDoubleFunction;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.demo.Demo;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.cluster.ArbiterSystem;
+import org.haarbiter.testkit.cluster.Distribution;
+import org.haarbiter.testkit.cluster.EnumNames;
+import org.haarbiter.testkit.cluster.FailoverRun;
+import org.haarbiter.testkit.cluster.Fault;
+import org.haarbiter.testkit.cluster.HaSystem;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.PollingClients;
+import org.haarbiter.testkit.cluster.SentinelSystem;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/**
+ * Repeats {@link FailoverRun}. By default each run starts new masters, agents and servers with the default timing profile, because
+ * production sees the first failover of its processes. With {@code --warm} they serve all runs, and an SQL server with errant
+ * transactions is rebuilt between runs.
+ */
+@Command(name = "failover", mixinStandardHelpOptions = true, description = "Strikes a primary again and again.")
+public final class FailoverBench implements Callable<Integer> {
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
+
+    private static final int WARM_UPS = 3;
+    private static final int DEFAULT_MEMBERS = 4;
+    /** The time by which a server that was cut off is fenced, one way or another. */
+    private static final Duration FENCE_TIMEOUT = Duration.ofSeconds(5);
+
+    /** The values that Sentinel is given for {@code down-after-milliseconds}, from a commonly shipped value to the most demanding. */
+    private static final List<Integer> DOWN_AFTER_MILLIS = List.of(5_000, 1_000, 500);
+
+    private static final Duration FAULT_DURATION = Duration.ofSeconds(10);
+
+    private long runCount;
+
+    @Option(names = "--runs", description = "how often (default: ${DEFAULT-VALUE})", defaultValue = "5")
+    private int runs = 5;
+
+    @Option(names = "--engine", defaultValue = "mysql", converter = Demo.EngineConverter.class)
+    private TestClusterSpec.Engine engine = TestClusterSpec.Engine.MYSQL;
+
+    @Option(names = "--fault", defaultValue = "kill", converter = Demo.FaultConverter.class)
+    private Fault fault = Fault.KILL;
+
+    @Option(
+            names = "--client",
+            converter = ClientConverter.class,
+            description = "dns, any, or with redis sentinel (default: dns; with --peer any)")
+    private FailoverRun.@Nullable Client client;
+
+    @Option(
+            names = "--members",
+            description =
+                    "servers of the group, 2 to 9 (default: 4; of clusters 2); on two processors each more takes time"
+                            + " from the others")
+    private @Nullable Integer members;
+
+    @Option(
+            names = "--nodes",
+            defaultValue = "3",
+            description = "elasticsearch: nodes of the first cluster, 1 to 3; the second has one fewer, at least one"
+                    + " (default: ${DEFAULT-VALUE})")
+    private int nodes = 3;
+
+    @Option(
+            names = "--own-dns",
+            description =
+                    "the masters answer for the zone themselves, and the BIND that clients ask copies it from them (default: BIND takes"
+                            + " their updates)")
+    private boolean embeddedDns;
+
+    @Option(names = "--rate", defaultValue = "1000", description = "writes per second (default: ${DEFAULT-VALUE})")
+    private int rate = 1_000;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "REPLICAS",
+            description = "redis: clients wait after each write until so many replicas have it, and nothing may be lost"
+                    + " (default: they don't wait, and lost writes are only counted)")
+    private int waitReplicas;
+
+    @Option(
+            names = "--warm",
+            description = "reuse masters, agents and servers, and do not count their first failovers (default: each run"
+                    + " measures the first failover of new processes)")
+    private boolean warm;
+
+    @Option(
+            names = "--profile",
+            converter = LoadBench.ProfileConverter.class,
+            description = "timing profile: fast, normal or wide (default: normal)")
+    private Timing.Profile profile = Timing.Profile.NORMAL;
+
+    @Option(
+            names = "--peer",
+            paramLabel = "NAME",
+            converter = BaselineConverter.class,
+            description = "sentinel: Redis Sentinel then gets the same runs, with down-after-milliseconds 5000, 1000"
+                    + " and 500. Faults last 10 s then, with the client at work until the server has been back for 20 s; in a"
+                    + " partition a second client is beside the primary. script: a program without quorum, leases and"
+                    + " log switches servers of mysql or mariadb by hand: what this machine takes for that alone")
+    private @Nullable Baseline baseline;
+
+    private enum Baseline {
+        SENTINEL,
+        SCRIPT
+    }
+
+    /** Reads a peer's name. */
+    static final class BaselineConverter implements CommandLine.ITypeConverter<Baseline> {
+        @Override
+        public Baseline convert(String value) {
+            return EnumNames.parse(Baseline.class, value);
+        }
+    }
+
+    @Option(
+            names = "--watchers",
+            paramLabel = "N",
+            description = "afterwards the same while so many people look at the group each second, half of them by the"
+                    + " console and half by hactl watch")
+    private int watchers;
+
+    @Option(names = "--json", description = "the last line is one JSON object")
+    private boolean json;
+
+    /** Reads a client's name. */
+    static final class ClientConverter implements CommandLine.ITypeConverter<FailoverRun.Client> {
+        @Override
+        public FailoverRun.Client convert(String value) {
+            return EnumNames.parse(FailoverRun.Client.class, value);
+        }
+    }
+
+    /**
+     * Exits with 0 when no acknowledged write was lost and no two writers were seen. A plain client of Redis may lose acknowledged
+     * writes, so for that client only two writers count as a failure.
+     */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new FailoverBench()).execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws IOException, SQLException, InterruptedException {
+        Optional<String> error = validateOptions();
+        if (error.isPresent()) {
+            System.err.println(error.get());
+            return CommandLine.ExitCode.USAGE;
+        }
+        System.out.println(conditions());
+        List<Series> allSeries = new ArrayList<>();
+        allSeries.add(measure((cluster, series) -> runWithArbiter(cluster, series, "")));
+        if (watchers > 0) {
+            allSeries.add(measure((cluster, series) -> {
+                try (PollingClients pollers = new PollingClients(
+                        cluster.masterNames().stream()
+                                .map(cluster::adminAddress)
+                                .toList(),
+                        TestCluster.GROUP,
+                        watchers)) {
+                    runWithArbiter(cluster, series, " and " + watchers + " watchers");
+                    System.out.println("the watchers got " + pollers.responses() + " answers");
+                }
+            }));
+        }
+        if (baseline == Baseline.SCRIPT) {
+            allSeries.add(measure((cluster, series) -> {
+                try (ScriptBaseline system = ScriptBaseline.start(cluster, cluster.awaitPrimary(START_TIMEOUT))) {
+                    runFailovers(cluster, system, system.label(), system::heal, series);
+                }
+            }));
+        }
+        if (baseline == Baseline.SENTINEL) {
+            for (int downAfter : DOWN_AFTER_MILLIS) {
+                allSeries.add(measure((cluster, series) -> {
+                    DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
+                    SentinelSystem.replaceArbiter(cluster);
+                    try (SentinelSystem system = SentinelSystem.start(cluster, primary, downAfter)) {
+                        runFailovers(cluster, system, system.label(), failedServer -> {}, series);
+                    }
+                }));
+            }
+        }
+        return report(allSeries);
+    }
+
+    /** Runs failovers in a test cluster that has just started, and adds their results to the series. */
+    private interface Workload {
+        void run(TestCluster cluster, Series series) throws IOException, InterruptedException;
+    }
+
+    /** Starts test clusters until the workload has produced all runs: one cluster per run, or one in all with {@code --warm}. */
+    private Series measure(Workload workload) throws IOException, SQLException, InterruptedException {
+        Series series = new Series();
+        while (series.results.size() < runs) {
+            Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-bench-");
+            TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault == Fault.PARTITION)
+                    .withProfile(profileName())
+                    .withMembers(members())
+                    .withNodes(nodes);
+            try (TestCluster cluster = TestCluster.open(embeddedDns ? spec.withEmbeddedDns() : spec)) {
+                cluster.awaitPrimary(START_TIMEOUT);
+                cluster.api().awaitRecovered(TestCluster.GROUP, members(), START_TIMEOUT);
+                cluster.api().awaitStable();
+                workload.run(cluster, series);
+            }
+            // The servers' files of many runs would fill a directory that is in memory.
+            TestCluster.deleteWorkDirectory(workDir);
+        }
+        return series;
+    }
+
+    private void runWithArbiter(TestCluster cluster, Series series, String suffix)
+            throws IOException, InterruptedException {
+        HaSystem arbiter = new ArbiterSystem(cluster);
+        runFailovers(
+                cluster, arbiter, arbiter.label() + suffix, failedServer -> recover(cluster, failedServer), series);
+    }
+
+    private String profileName() {
+        return profile.name().toLowerCase(Locale.ROOT);
+    }
+
+    private int warmUps() {
+        return !warm ? 0 : baseline == Baseline.SENTINEL ? 1 : WARM_UPS;
+    }
+
+    private String conditions() {
+        return "conditions: " + members() + " " + engine.label() + " members, fault " + fault.label() + ", profile "
+                + profileName() + ", client " + client().label() + ", "
+                + (warm ? "warm processes (warm-up failovers: " + warmUps() + ")" : "first failover of new processes");
+    }
+
+    private Optional<String> validateOptions() {
+        if (baseline == Baseline.SCRIPT
+                && (!engine.isSql() || fault != Fault.KILL || client == FailoverRun.Client.DNS)) {
+            return Optional.of(
+                    "--peer script: switches a killed mysql or mariadb only, for clients that try every member"
+                            + " (must go with --fault kill and --client any)");
+        }
+        if (baseline == Baseline.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
+            return Optional.of("--peer sentinel: keeps redis only (--engine is " + engine.label() + ")");
+        }
+        if (baseline == Baseline.SENTINEL && client == FailoverRun.Client.DNS) {
+            return Optional.of("--client dns: Sentinel publishes nothing in DNS (must be any or sentinel with --peer)");
+        }
+        if (client == FailoverRun.Client.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
+            return Optional.of(
+                    "--client sentinel: only clients of redis ask Sentinels (--engine is " + engine.label() + ")");
+        }
+        if (nodes < 1 || nodes > 3) {
+            return Optional.of("--nodes: " + nodes + " (must be 1 to 3)");
+        }
+        if (watchers < 0 || watchers > 500) {
+            return Optional.of("--watchers: " + watchers + " (must be 0 to 500)");
+        }
+        if (runs < 1) {
+            return Optional.of("--runs: " + runs + " (must be 1 or more)");
+        }
+        if (engine == TestClusterSpec.Engine.ELASTICSEARCH && fault == Fault.PARTITION) {
+            return Optional.of(
+                    "--fault partition: the nodes of clusters share this machine (--engine is elasticsearch)");
+        }
+        return Demo.validateWait(engine, waitReplicas);
+    }
+
+    private int members() {
+        Integer option = members;
+        return option != null ? option : engine == TestClusterSpec.Engine.ELASTICSEARCH ? 2 : DEFAULT_MEMBERS;
+    }
+
+    private FailoverRun.Client client() {
+        FailoverRun.Client option = client;
+        return option != null ? option : baseline == null ? FailoverRun.Client.DNS : FailoverRun.Client.ANY;
+    }
+
+    /** All runs under one keeper. Lost writes and time with two writers include the warm-ups: a violation counts in any run. */
+    private static final class Series {
+        private final List<FailoverRun.Result> results = new ArrayList<>();
+        private String systemName = "";
+        private long lostWrites;
+        private double twoWritersMillis;
+    }
+
+    /** Makes a group whole after its primary was struck. */
+    private interface Recovery {
+        void recover(String failedServer) throws IOException, InterruptedException;
+    }
+
+    private void runFailovers(TestCluster cluster, HaSystem system, String name, Recovery recovery, Series series)
+            throws IOException, InterruptedException {
+        if ((baseline != null || watchers > 0) && series.results.isEmpty()) {
+            System.out.println(name + ":");
+        }
+        series.systemName = name;
+        int warmUps = warmUps();
+        int totalRuns = warm ? warmUps + runs : 1;
+        for (int run = 1; run <= totalRuns; run++) {
+            FailoverRun.Result result = FailoverRun.run(
+                    cluster,
+                    system,
+                    new FailoverRun.Spec(
+                            fault,
+                            client(),
+                            Demo.writeClient(cluster, waitReplicas),
+                            rate,
+                            ++runCount * FailoverRun.IDS_PER_RUN,
+                            baseline != Baseline.SENTINEL || fault == Fault.SWITCHOVER
+                                    ? Duration.ZERO
+                                    : FAULT_DURATION));
+            series.lostWrites += result.lost();
+            series.twoWritersMillis += result.twoWritersMillis();
+            if (run <= warmUps) {
+                print("warm-up", result);
+            } else {
+                series.results.add(result);
+                print(String.format(Locale.ROOT, "run %3d", series.results.size()), result);
+            }
+            if (run < totalRuns) {
+                recovery.recover(result.from());
+            }
+        }
+    }
+
+    private static void print(String label, FailoverRun.Result result) {
+        System.out.printf(
+                Locale.ROOT,
+                "%s: outage %7.1f ms, first write %7.1f ms, lost %d, two writers %.1f ms, %s -> %s %s%n",
+                label,
+                result.outageMillis(),
+                result.firstWriteMillis(),
+                result.lost(),
+                result.twoWritersMillis(),
+                result.from(),
+                result.to(),
+                result.phases());
+    }
+
+    private void recover(TestCluster cluster, String failedServer) throws IOException, InterruptedException {
+        if (fault == Fault.SWITCHOVER || baseline == Baseline.SENTINEL) {
+            // The run itself has ended the fault.
+            cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
+            return;
+        }
+        DatabaseServer server = cluster.database(failedServer);
+        long deadline = System.nanoTime() + FENCE_TIMEOUT.toNanos();
+        while (fault == Fault.PARTITION && server.isAlive() && System.nanoTime() - deadline < 0) {
+            LockSupport.parkNanos(20_000_000);
+        }
+        // Commits that nobody acknowledges hold up a mild fence: then the agent kills the server that was cut off.
+        if (fault != Fault.PARTITION || !server.isAlive()) {
+            server.restart();
+            server.awaitReady(START_TIMEOUT);
+        }
+        if (!engine.isSql()) {
+            // Redis has no history to part: what only the old primary held is saved, and it takes the new one's data by
+            // itself.
+            cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
+            return;
+        }
+        awaitRecovered(cluster, failedServer);
+    }
+
+    /** Waits until a server that was killed follows again, and has it rebuilt where it mustn't by itself. */
+    static void awaitRecovered(TestCluster cluster, String failedServer) throws IOException, InterruptedException {
+        if (!cluster.api()
+                .awaitRecoveredOrDiverged(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT)) {
+            System.out.println("         " + failedServer
+                    + " holds writes that nobody acknowledged, so the arbiter keeps it" + " fenced: it is rebuilt");
+            if (HactlRunner.run(
+                            cluster,
+                            "rebuild",
+                            TestCluster.GROUP,
+                            failedServer,
+                            "--yes",
+                            "--reason",
+                            "its history has parted")
+                    != 0) {
+                throw new IOException("hactl rebuild of " + failedServer + " failed");
+            }
+        }
+    }
+
+    private int report(List<Series> allSeries) throws IOException {
+        Map<String, Object> values = new LinkedHashMap<>();
+        System.out.println(conditions());
+        for (Series series : allSeries) {
+            if (allSeries.size() > 1) {
+                System.out.println(series.systemName + ":");
+            }
+            Map<String, Object> summary = summarize(series);
+            if (values.isEmpty()) {
+                values.putAll(summary);
+            } else {
+                values.put(series.systemName, summary);
+            }
+        }
+        if (runs < 100) {
+            System.out.println("of " + runs + " runs p99 is the worst one; it takes 100 to be another");
+        }
+        if (json) {
+            System.out.println(new ObjectMapper().writeValueAsString(values));
+        }
+        Series arbiter = allSeries.get(0);
+        return (arbiter.lostWrites == 0 || Demo.mayLoseWrites(engine, waitReplicas)) && arbiter.twoWritersMillis == 0
+                ? 0
+                : 1;
+    }
+
+    private Map<String, Object> summarize(Series series) {
+        List<FailoverRun.Result> results = series.results;
+        Map<String, Object> values = new LinkedHashMap<>();
+        values.put("engine", engine.label());
+        values.put("keeper", series.systemName);
+        values.put("fault", fault.label());
+        values.put("profile", profileName());
+        values.put("warm_ups", warmUps());
+        values.put("client", client().label());
+        if (engine == TestClusterSpec.Engine.REDIS) {
+            values.put("wait", waitReplicas);
+        }
+        values.put("members", members());
+        values.put("runs", results.size());
+        values.put("outage_ms", printDistribution("outage", results, FailoverRun.Result::outageMillis));
+        values.put(
+                "first_write_ms",
+                printDistribution("first write after the fault", results, FailoverRun.Result::firstWriteMillis));
+        TreeMap<String, Object> phases = new TreeMap<>();
+        for (FailoverRun.Result result : results) {
+            for (String phase : result.phases().keySet()) {
+                phases.computeIfAbsent(
+                        phase,
+                        p -> printDistribution(p, results, r -> r.phases().getOrDefault(p, 0.0)));
+            }
+        }
+        values.put("phases_ms", phases);
+        values.put(
+                "acked",
+                results.stream().mapToLong(FailoverRun.Result::acknowledged).sum());
+        values.put("lost", series.lostWrites);
+        values.put("two_writers_ms", series.twoWritersMillis);
+        System.out.printf(
+                Locale.ROOT,
+                "acknowledged %s, lost %d, two writers %.1f ms%n",
+                values.get("acked"),
+                series.lostWrites,
+                series.twoWritersMillis);
+        return values;
+    }
+
+    private static Distribution printDistribution(
+            String label, List<FailoverRun.Result> results, ToDoubleFunction<FailoverRun.Result> metric) {
+        Distribution distribution =
+                Distribution.of(results.stream().mapToDouble(metric).toArray());
+        distribution.print(String.format(Locale.ROOT, "%-30s", label));
+        return distribution;
+    }
+}

@@ -1,0 +1,290 @@
+package org.haarbiter.bench;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.testkit.cluster.Distribution;
+import org.haarbiter.testkit.cluster.FakeAgent;
+import org.haarbiter.testkit.cluster.FakeFleet;
+import org.haarbiter.testkit.cluster.LargeFleet;
+import org.haarbiter.testkit.cluster.LoopbackMasters;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** Strikes a large fleet, and measures how long its groups go without writes. */
+@Command(name = "storm", mixinStandardHelpOptions = true, description = "Strikes many groups at once.")
+public final class MassFailureBench implements Callable<Integer> {
+    private static final String LOST_SITE = "north";
+    private static final int LOST_MASTER = 1 + LoopbackMasters.SITES.indexOf(LOST_SITE);
+
+    /** One group in this many is killed; of those in the lost site, one in this many is important. */
+    static final int VICTIM_RATIO = 10;
+
+    /** How long an agent is away when it is upgraded. */
+    private static final Duration AGENT_RESTART = Duration.ofMillis(700);
+
+    /** Agents are upgraded at this rate: ten hosts of twenty each second. */
+    private static final int AGENTS_PER_SECOND = 200;
+
+    /** What strikes. */
+    public enum Scenario {
+        /** A site is lost with the leader and a quarter of the primaries. */
+        SITE,
+        /** A tenth of the primaries are killed within a second. */
+        KILLS,
+        /** A further master joins. */
+        JOIN,
+        /** The masters restart one after the other, and then the agents, as in a rolling upgrade. */
+        UPGRADE
+    }
+
+    @Option(names = "--groups", description = "of 4 members each, 40 to 1500 (default: ${DEFAULT-VALUE})")
+    public int groups = 1_000;
+
+    @Option(
+            names = "--fault",
+            split = ",",
+            paramLabel = "join|upgrade|kills|site",
+            description = "in this order, on one fleet; site comes last (default: all)")
+    public List<Scenario> scenarios = List.of(Scenario.JOIN, Scenario.UPGRADE, Scenario.KILLS, Scenario.SITE);
+
+    @Option(
+            names = "--masters",
+            paramLabel = "1|3",
+            description =
+                    "1 is for kills alone, and leaves the leader more of a small machine (default: ${DEFAULT-VALUE})")
+    private int masters = 3;
+
+    @Option(
+            names = "--sentinel",
+            description = "instead, Redis Sentinel keeps so many groups of real Redis servers, and gets the kills")
+    private boolean sentinel;
+
+    @Mixin
+    LargeFleet.Options options = new LargeFleet.Options();
+
+    /** Exits with 1 if a group switched without need, or had two primaries at once. */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new MassFailureBench())
+                .setCaseInsensitiveEnumValuesAllowed(true)
+                .execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        if (groups < 4 * VICTIM_RATIO
+                || groups > 1_500
+                || scenarios.subList(0, scenarios.size() - 1).contains(Scenario.SITE)) {
+            System.err.println("--groups: " + groups + " (must be 40 to 1500); --fault: " + scenarios
+                    + " (site must be the last)");
+            return CommandLine.ExitCode.USAGE;
+        }
+        if (masters != 3 && !(masters == 1 && scenarios.equals(List.of(Scenario.KILLS)))) {
+            System.err.println("--masters: " + masters + " (must be 3, or 1 with --fault kills)");
+            return CommandLine.ExitCode.USAGE;
+        }
+        if (sentinel) {
+            SentinelMassFailure.run(groups, options.profile.timing().heartbeatTimeoutMillis());
+            return 0;
+        }
+        try (LargeFleet fleet = new LargeFleet(groups, masters, options)) {
+            System.out.printf(
+                    Locale.ROOT,
+                    "%d groups of %d members start at once, with %d master(s) and a heartbeat each %d ms: all are well after %.1f s%n",
+                    groups,
+                    FakeFleet.MEMBERS,
+                    masters,
+                    fleet.timing.heartbeatIntervalMillis(),
+                    fleet.start());
+            long needlessSwitches = 0;
+            for (Scenario scenario : scenarios) {
+                needlessSwitches += run(scenario, fleet);
+            }
+            System.out.println(fleet.members.leaseOverlaps() + " times two primaries had a lease at once");
+            return needlessSwitches == 0 && fleet.members.leaseOverlaps() == 0 ? 0 : 1;
+        }
+    }
+
+    /** Plays a storm, and gives the number of needless switches. */
+    private long run(Scenario scenario, LargeFleet fleet) throws IOException, InterruptedException {
+        long before = sumEpochs(fleet);
+        int expiredLeases = fleet.members.expiredLeases();
+        int expectedSwitches = switch (scenario) {
+            case SITE -> loseSite(fleet);
+            case KILLS -> killPrimaries(fleet);
+            case JOIN -> joinMaster(fleet);
+            case UPGRADE -> upgrade(fleet);
+        };
+        long needlessSwitches = sumEpochs(fleet) - before - expectedSwitches;
+        System.out.println(
+                "  " + needlessSwitches + " needless switches; " + (fleet.members.expiredLeases() - expiredLeases)
+                        + " leases ran out, which peers would have had to extend");
+        return needlessSwitches;
+    }
+
+    /** The sum of all groups' epochs, which each switch raises by one. */
+    private static long sumEpochs(LargeFleet fleet) throws IOException, InterruptedException {
+        long[] sum = new long[1];
+        fleet.await("a leader answers", () -> {
+            StatusView status = fleet.api.status();
+            sum[0] = status == null
+                    ? -1
+                    : status.groups().stream().mapToLong(GroupSummary::epoch).sum();
+            return status != null;
+        });
+        return sum[0];
+    }
+
+    private int loseSite(LargeFleet fleet) throws IOException, InterruptedException {
+        List<Integer> affected = IntStream.range(0, groups)
+                .filter(group -> FakeAgent.homeSite(group).equals(LOST_SITE))
+                .boxed()
+                .toList();
+        // The last by name, so that only their priority can put them first.
+        List<Integer> important = affected.subList(affected.size() - affected.size() / VICTIM_RATIO, affected.size());
+        for (int group : important) {
+            fleet.command(new AdminCommand.SetPolicy(
+                    FakeAgent.name(group),
+                    new PolicyPatch(null, null, null, null, 1L, null),
+                    "bench",
+                    "it matters most"));
+        }
+        fleet.transferLeadership(LOST_MASTER);
+        fleet.awaitHealthy();
+        TimeUnit.MILLISECONDS.sleep(2L * fleet.timing.heartbeatTimeoutMillis());
+        long lossNanos = System.nanoTime();
+        // Frozen, not killed: a site that is lost resets no connection.
+        fleet.master(LOST_MASTER).freeze();
+        Map<Integer, LargeFleet.Outage> outages =
+                fleet.awaitOutages(fleet.members.loseSite(LOST_SITE), group -> lossNanos);
+        System.out.println("a site is lost with the leader and " + affected.size() + " primaries");
+        print("all", affected, outages);
+        print("the important", important, outages);
+        return affected.size();
+    }
+
+    private static void print(String label, List<Integer> groups, Map<Integer, LargeFleet.Outage> outages) {
+        List<LargeFleet.Outage> selected =
+                groups.stream().map(outages::get).map(Objects::requireNonNull).toList();
+        Distribution.of(selected.stream()
+                        .mapToDouble(LargeFleet.Outage::writableMillis)
+                        .toArray())
+                .print("  %-14s open ".formatted(label));
+        Distribution.of(selected.stream()
+                        .mapToDouble(LargeFleet.Outage::dnsMillis)
+                        .toArray())
+                .print("  %-14s named".formatted(label));
+    }
+
+    private int killPrimaries(LargeFleet fleet) throws IOException, InterruptedException {
+        TimeUnit.MILLISECONDS.sleep(2L * fleet.timing.heartbeatTimeoutMillis());
+        // None of the site that may be lost next.
+        List<Integer> victims = IntStream.range(0, groups)
+                .filter(group -> !FakeAgent.homeSite(group).equals(LOST_SITE) && group % 8 < 2)
+                .limit(groups / VICTIM_RATIO)
+                .boxed()
+                .toList();
+        Map<Integer, Long> killedNanos = new ConcurrentHashMap<>();
+        Map<Integer, CompletableFuture<FakeAgent.Promotion>> promotions = new TreeMap<>();
+        for (int i = 0; i < victims.size(); i++) {
+            int group = victims.get(i);
+            promotions.put(
+                    group,
+                    CompletableFuture.supplyAsync(
+                                    () -> {
+                                        killedNanos.put(group, System.nanoTime());
+                                        return fleet.members.kill(group);
+                                    },
+                                    CompletableFuture.delayedExecutor(
+                                            1_000L * i / victims.size(), TimeUnit.MILLISECONDS, Runnable::run))
+                            .thenCompose(promotion -> promotion));
+        }
+        Map<Integer, LargeFleet.Outage> outages =
+                fleet.awaitOutages(promotions, group -> Objects.requireNonNull(killedNanos.get(group)));
+        System.out.println(victims.size() + " primaries are killed within a second");
+        print("each", victims, outages);
+        victims.forEach(fleet.members::revive);
+        fleet.awaitHealthy();
+        // The primaries go home, so that a lost site finds the fleet as it began.
+        for (int group : victims) {
+            String name = FakeAgent.name(group);
+            fleet.command(new AdminCommand.Switchover(name, name + "-1", 0, 0, "bench", "back home"));
+        }
+        fleet.await(
+                "the primaries are home",
+                () -> fleet.countGroups(group ->
+                                group.primary().endsWith("-1") && group.state().equals("ok"))
+                        == groups);
+        return 2 * victims.size();
+    }
+
+    private int joinMaster(LargeFleet fleet) throws IOException, InterruptedException {
+        int number = 4;
+        fleet.restart(number, "join: true\n");
+        fleet.await("m4 answers", () -> fleet.respondsOk(number, "/health"));
+        long startNanos = System.nanoTime();
+        fleet.command(new AdminCommand.AddMaster(LargeFleet.raftAddress(number), "bench", "one more"));
+        double secondsToVote = (System.nanoTime() - startNanos) / 1e9;
+        fleet.await("m4 has all groups", () -> knowsAllGroups(fleet, number));
+        System.out.printf(
+                Locale.ROOT,
+                "a master joins: it votes after %.1f s, and shows all groups after %.1f s%n",
+                secondsToVote,
+                (System.nanoTime() - startNanos) / 1e9);
+        fleet.command(new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "it has shown it"));
+        fleet.stop(number);
+        return 0;
+    }
+
+    private boolean knowsAllGroups(LargeFleet fleet, int master) {
+        StatusView status = fleet.api.localStatus(LargeFleet.adminAddress(master));
+        return status != null
+                && status.groups().stream().filter(group -> group.epoch() > 0).count() == groups;
+    }
+
+    /** As docs/install.md says it: masters first, each once the one before hears all agents; then one member of each group at a time. */
+    private int upgrade(LargeFleet fleet) throws IOException, InterruptedException {
+        long startNanos = System.nanoTime();
+        for (int number = 1; number <= 3; number++) {
+            int master = number;
+            fleet.restart(master, "");
+            fleet.await("m" + master + " hears all agents", () -> {
+                StatusView status = fleet.api.localStatus(LargeFleet.adminAddress(master));
+                return status != null
+                        && status.groups().stream()
+                                        .filter(group -> group.health().healthyMembers() == FakeFleet.MEMBERS)
+                                        .count()
+                                == groups;
+            });
+            fleet.awaitHealthy();
+        }
+        for (int member = FakeFleet.MEMBERS; member >= 1; member--) {
+            for (int group = 0; group < groups; group++) {
+                fleet.members.restart(group, member, AGENT_RESTART);
+                TimeUnit.MILLISECONDS.sleep(1_000 / AGENTS_PER_SECOND);
+            }
+            TimeUnit.MILLISECONDS.sleep(2 * AGENT_RESTART.toMillis());
+            fleet.awaitHealthy();
+        }
+        System.out.printf(
+                Locale.ROOT,
+                "all masters and agents are restarted, in %.0f s%n",
+                (System.nanoTime() - startNanos) / 1e9);
+        return 0;
+    }
+}

@@ -1,0 +1,367 @@
+package org.haarbiter.bench;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.HistoryChecker;
+import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.ReadWorkload;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.Distribution;
+import org.haarbiter.testkit.cluster.MemberFleet;
+import org.haarbiter.testkit.cluster.ProcessStats;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** Measures what the member service adds to the arbiter's outage, what its calls cost, and whether the number of shards matters. */
+@Command(
+        name = "member",
+        mixinStandardHelpOptions = true,
+        description = "Measures the member service beside bare clients of the same servers.")
+public final class MemberBench implements Callable<Integer> {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final int FAULT_RUN_SECONDS = 12;
+    private static final int PRE_FAULT_SECONDS = 6;
+    private static final int COST_SECONDS = 15;
+    private static final int RATE = 100;
+
+    /** The bindings a second while reads are measured. Each binding comes with a fixed number of reads. */
+    private static final int READ_TEST_RATE = 10;
+
+    private static final int READS_PER_BINDING = 20;
+    private static final int BASELINE_ROWS = 1_000;
+    private static final int WARM_UP_SECONDS = 20;
+    private static final int LATENCY_SECONDS = 60;
+
+    /** The rate for each service while latencies are measured. The machine must have time left, or the figures show only its overload. */
+    private static final int LATENCY_RATE = 15;
+
+    private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(15);
+    private static final int FIRST_PORT = 18_081;
+    private static final String[] TABLES = {"member", "binding", "attempt", "given_up", "former", "owner", "outbox"};
+
+    @Option(
+            names = "--runs",
+            description = "killed primaries; all but the first find warm processes (default: ${DEFAULT-VALUE})",
+            defaultValue = "1")
+    private int runs = 1;
+
+    @Option(
+            names = "--shards",
+            split = ",",
+            description = "numbers of shards whose latency is compared (default: ${DEFAULT-VALUE})",
+            defaultValue = "16,1000")
+    private List<Integer> shards = List.of();
+
+    @Option(names = "--json", description = "the last line is one JSON object")
+    private boolean json;
+
+    private final ObjectMapper mapper = new ObjectMapper();
+    private final Map<String, Object> results = new LinkedHashMap<>();
+
+    /** Prints the figures. */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new MemberBench()).execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws IOException, SQLException, InterruptedException {
+        if (runs < 0 || shards.stream().anyMatch(count -> count < 1 || count > 4_096)) {
+            System.err.println("--runs " + runs + ", --shards " + shards + " (must be 0 or more, and 1 to 4096 each)");
+            return CommandLine.ExitCode.USAGE;
+        }
+        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-member-bench-");
+        try (MemberFleet fleet =
+                new MemberFleet(workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.NONE, part -> {})) {
+            fleet.warmUp();
+            if (runs > 0) {
+                measureOutages(fleet, workDir);
+            }
+            measureCpuCosts(fleet, workDir);
+            measureLatencies(fleet, workDir);
+        }
+        if (json) {
+            System.out.println(mapper.writeValueAsString(results));
+        }
+        return 0;
+    }
+
+    private JsonNode runLoad(MemberFleet fleet, String url, int rate, int reads, int seconds, Path ledger)
+            throws IOException {
+        CommandOutput output = fleet.runLoad(url, rate, reads, seconds, ledger.toString(), "-o", "json");
+        if (output.exitCode() != 0) {
+            throw new IOException("member load: " + output.combined());
+        }
+        return mapper.readTree(output.out());
+    }
+
+    private void measureOutages(MemberFleet fleet, Path workDir) throws IOException, InterruptedException {
+        System.out.println("conditions: profile normal, client dns, "
+                + (runs == 1 ? "first failover of new processes" : "warm processes after the first run"));
+        results.put("profile", "normal");
+        results.put("warm_runs", runs - 1);
+        double[] serviceMillis = new double[runs];
+        double[] directMillis = new double[runs];
+        for (int run = 0; run < runs; run++) {
+            SqlServer primary = fleet.primary();
+            String ledger = workDir.resolve("ledger-of-run-" + run).toString();
+            CompletableFuture<JsonNode> clients = CompletableFuture.supplyAsync(() -> {
+                try {
+                    return runLoad(fleet, fleet.url(), RATE, 0, FAULT_RUN_SECONDS, Path.of(ledger));
+                } catch (IOException e) {
+                    throw new IllegalStateException("the service's clients", e);
+                }
+            });
+            // Both kinds of clients are to see the same time.
+            MemberFleet.awaitLedger(ledger, 1, clients);
+            try (WriteWorkload direct = WriteWorkload.start(
+                    fleet.cluster().dnsTarget(),
+                    WriteWorkload.Config.of(4, RATE).withFirstId(1 + 1_000_000L * run))) {
+                MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * RATE, clients);
+                primary.kill9();
+                serviceMillis[run] = clients.join().path("longestGapMillis").asDouble();
+                directMillis[run] = direct.history().maxGapMillis();
+            }
+            CommandOutput verification = fleet.runCommand("verify", "--ledger", ledger);
+            if (verification.exitCode() != 0) {
+                throw new IOException("member verify: " + verification.combined());
+            }
+            primary.awaitExit(TIMEOUT);
+            primary.start();
+            FailoverBench.awaitRecovered(fleet.cluster(), primary.name());
+            System.out.printf(
+                    "run %d: %.0f ms for the service's clients, %.0f ms for bare ones%n",
+                    run + 1, serviceMillis[run], directMillis[run]);
+        }
+        reportDistribution("without a binding, kill -9", "service_outage_ms", serviceMillis);
+        reportDistribution("without a bare write at the same time", "bare_outage_ms", directMillis);
+    }
+
+    private void reportDistribution(String label, String name, double[] millis) {
+        Distribution distribution = Distribution.of(millis);
+        distribution.print(String.format("%-40s", label));
+        results.put(name, distribution);
+    }
+
+    private void measureCpuCosts(MemberFleet fleet, Path workDir)
+            throws IOException, SQLException, InterruptedException {
+        long serverPid = fleet.primary().pid();
+        long servicePid = fleet.service().pid();
+        double[] cpuAtStart = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
+        JsonNode unused = runLoad(fleet, fleet.url(), RATE, 0, COST_SECONDS, workDir.resolve("ledger"));
+        int bindings = countSuccesses(workDir.resolve("ledger"));
+        double[] cpuAfterBindings = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
+        JsonNode readReport =
+                runLoad(fleet, fleet.url(), READ_TEST_RATE, READS_PER_BINDING, COST_SECONDS, workDir.resolve("ledger"));
+        int reads = readReport.at("/reads/answered/count").asInt();
+        double cpuAfterReads = ProcessStats.cpuSeconds(serverPid);
+        double serviceCpuAfterReads = ProcessStats.cpuSeconds(servicePid);
+        int writes;
+        try (WriteWorkload direct = WriteWorkload.start(
+                fleet.cluster().dnsTarget(), WriteWorkload.Config.of(4, RATE).withFirstId(1_000_000_000L))) {
+            LockSupport.parkNanos(Duration.ofSeconds(COST_SECONDS).toNanos());
+            writes = direct.history().ids().size();
+        }
+        double cpuAfterInserts = ProcessStats.cpuSeconds(serverPid);
+        int selects;
+        try (ReadWorkload direct = ReadWorkload.start(
+                fleet.cluster().dnsTarget(),
+                DataClient.jdbc(),
+                List.of(new HistoryChecker.Writer(1_000_000_000L, 1_000_000_001L)),
+                READ_TEST_RATE * READS_PER_BINDING,
+                Host.local())) {
+            LockSupport.parkNanos(Duration.ofSeconds(COST_SECONDS).toNanos());
+            selects = direct.reads().size();
+        }
+        double cpuAfterSelects = ProcessStats.cpuSeconds(serverPid);
+        SqlServer primary = fleet.primary();
+        int transactions = RATE * COST_SECONDS;
+        double transactionCpu = measureTransactions(primary, transactions);
+        double cpuPerBinding = (cpuAfterBindings[0] - cpuAtStart[0]) / Math.max(1, bindings);
+        reportCost(
+                "MySQL, for a binding or its end", "mysql_ms_a_binding", cpuAfterBindings[0] - cpuAtStart[0], bindings);
+        reportCost("MySQL, for a bare insert", "mysql_ms_an_insert", cpuAfterInserts - cpuAfterReads, writes);
+        reportCost("MySQL, for a bare transaction", "mysql_ms_a_transaction", transactionCpu, transactions);
+        reportCost(
+                "MySQL, for a member that is read",
+                "mysql_ms_a_read",
+                cpuAfterReads - cpuAfterBindings[0] - cpuPerBinding * countSuccesses(workDir.resolve("ledger")),
+                reads);
+        reportCost("MySQL, for a bare select", "mysql_ms_a_select", cpuAfterSelects - cpuAfterInserts, selects);
+        reportCost(
+                "the service, for a binding or its end",
+                "service_ms_a_binding",
+                cpuAfterBindings[1] - cpuAtStart[1],
+                bindings);
+        reportCost(
+                "the service, for a member that is read",
+                "service_ms_a_read",
+                serviceCpuAfterReads
+                        - cpuAfterBindings[1]
+                        - (cpuAfterBindings[1] - cpuAtStart[1])
+                                / Math.max(1, bindings)
+                                * countSuccesses(workDir.resolve("ledger")),
+                reads);
+    }
+
+    /**
+     * Runs transactions as {@code sysbench oltp_write_only} makes them: two updates, a delete and an insert. Returns the server's
+     * processor time, in s.
+     */
+    private static double measureTransactions(SqlServer primary, int count) throws IOException, SQLException {
+        try (Connection connection = primary.connectAsRoot();
+                Statement statement = connection.createStatement()) {
+            statement.execute("CREATE TABLE app.bare (id INT PRIMARY KEY, k INT, c CHAR(120), pad CHAR(60), KEY (k))");
+            statement.execute("INSERT INTO app.bare VALUES "
+                    + IntStream.range(0, BASELINE_ROWS)
+                            .mapToObj(id -> "(" + id + ", " + id + ", '', '')")
+                            .collect(Collectors.joining(",")));
+            double before = ProcessStats.cpuSeconds(primary.pid());
+            long start = System.nanoTime();
+            for (int i = 0; i < count; i++) {
+                LockSupport.parkNanos(start + i * 1_000_000_000L / RATE - System.nanoTime());
+                int id = i % BASELINE_ROWS;
+                statement.execute("BEGIN");
+                statement.execute("UPDATE app.bare SET k=k+1 WHERE id=" + (7 * id) % BASELINE_ROWS);
+                statement.execute("UPDATE app.bare SET c='" + i + "' WHERE id=" + (11 * id) % BASELINE_ROWS);
+                statement.execute("DELETE FROM app.bare WHERE id=" + id);
+                statement.execute("INSERT INTO app.bare VALUES (" + id + ", " + i + ", '', '')");
+                statement.execute("COMMIT");
+            }
+            return ProcessStats.cpuSeconds(primary.pid()) - before;
+        }
+    }
+
+    /** The number of successful operations in a ledger. Clients unbind some accounts again, which is as much work as binding them. */
+    private static int countSuccesses(Path ledger) throws IOException {
+        try (Stream<String> lines = Files.lines(ledger)) {
+            return (int)
+                    lines.filter(line -> line.contains("\"outcome\":\"ok\"")).count();
+        }
+    }
+
+    private void reportCost(String label, String name, double seconds, int count) {
+        double millis = 1_000 * seconds / Math.max(1, count);
+        results.put(name, millis);
+        System.out.printf("%-40s %.2f ms of processor time (%d in all)%n", label, millis, count);
+    }
+
+    /** Measures the latencies of all services at the same time, so that other work on this machine slows all of them alike. */
+    private void measureLatencies(MemberFleet fleet, Path workDir)
+            throws IOException, SQLException, InterruptedException {
+        int maxShards = shards.stream().mapToInt(Integer::intValue).max().orElse(0);
+        for (SqlServer server : fleet.cluster().sqlGroup().servers()) {
+            // The lab's are made for a handful of tables: each statement would open its own anew.
+            server.executeAsRoot(
+                    "SET GLOBAL table_definition_cache=20000",
+                    "SET GLOBAL table_open_cache=20000",
+                    "SET GLOBAL max_connections="
+                            + (200
+                                    + 4
+                                            * shards.stream()
+                                                    .mapToInt(Integer::intValue)
+                                                    .sum()),
+                    "SET GLOBAL innodb_buffer_pool_size=268435456",
+                    "DO innodb_set_open_files_limit(" + (1_000 + maxShards * (TABLES.length + 2)) + ")");
+        }
+        List<ChildProcess> services = new ArrayList<>();
+        try {
+            for (int i = 0; i < shards.size(); i++) {
+                services.add(fleet.startService(shards.get(i), FIRST_PORT + i));
+                openTables(fleet.primary(), shards.get(i));
+            }
+            awaitReplicas(fleet);
+            // The first makes the connections, and lets Java compile.
+            List<JsonNode> unused = runLoads(fleet, workDir, WARM_UP_SECONDS);
+            List<JsonNode> reports = runLoads(fleet, workDir, LATENCY_SECONDS);
+            for (int i = 0; i < shards.size(); i++) {
+                results.put("shards_" + shards.get(i), reports.get(i));
+                System.out.printf(
+                        "%-40s half of the bindings within %d ms, 99 of 100 within %d ms; %d threads, %d MB%n",
+                        shards.get(i) + " shards",
+                        reports.get(i).path("p50Millis").asLong(),
+                        reports.get(i).path("p99Millis").asLong(),
+                        ProcessStats.threads(services.get(i).pid()),
+                        ProcessStats.residentMegabytes(services.get(i).pid()));
+            }
+        } finally {
+            for (ChildProcess service : services) {
+                service.close();
+            }
+        }
+    }
+
+    /**
+     * Waits until the replicas have created all tables. They create them one after the other, which keeps the processors busy for
+     * minutes.
+     */
+    private static void awaitReplicas(MemberFleet fleet) throws IOException, SQLException {
+        long deadline = System.nanoTime() + CATCH_UP_TIMEOUT.toNanos();
+        String executed =
+                fleet.primary().queryAsRoot("SELECT @@GLOBAL.gtid_executed").replaceAll("\\s", "");
+        for (SqlServer server : fleet.cluster().sqlGroup().servers()) {
+            while (!server.queryAsRoot("SELECT GTID_SUBSET('" + executed + "', @@GLOBAL.gtid_executed)")
+                    .equals("1")) {
+                if (System.nanoTime() - deadline > 0) {
+                    throw new IOException(server.name() + " hasn't made all tables within "
+                            + CATCH_UP_TIMEOUT.toMinutes() + " minutes (try fewer --shards)");
+                }
+                LockSupport.parkNanos(500_000_000);
+            }
+        }
+    }
+
+    /** Uses every table once. A server reads a table's definition at its first use, and all tables of a working shard are in use. */
+    private static void openTables(SqlServer primary, int count) throws SQLException {
+        List<String> statements = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            for (String table : TABLES) {
+                statements.add("DO (SELECT COUNT(*) FROM member_" + count + "_" + i + "_0." + table + ")");
+            }
+        }
+        primary.executeAsRoot(statements.toArray(new String[0]));
+    }
+
+    private List<JsonNode> runLoads(MemberFleet fleet, Path workDir, int seconds) {
+        List<CompletableFuture<JsonNode>> futures = new ArrayList<>();
+        for (int i = 0; i < shards.size(); i++) {
+            String url = "http://127.0.0.1:" + (FIRST_PORT + i);
+            Path ledger = workDir.resolve("ledger-" + i);
+            futures.add(CompletableFuture.supplyAsync(
+                    () -> {
+                        try {
+                            return runLoad(fleet, url, LATENCY_RATE, 1, seconds, ledger)
+                                    .path("all");
+                        } catch (IOException e) {
+                            throw new IllegalStateException("clients of " + url, e);
+                        }
+                    },
+                    // The common pool may have too few threads for all at once.
+                    task -> new Thread(task, "clients").start()));
+        }
+        return futures.stream().map(CompletableFuture::join).toList();
+    }
+}

@@ -1,0 +1,288 @@
+package org.haarbiter.demo;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.cluster.ArbiterSystem;
+import org.haarbiter.testkit.cluster.EnumNames;
+import org.haarbiter.testkit.cluster.FailoverRun;
+import org.haarbiter.testkit.cluster.Fault;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** The demo that {@code scripts/demo.sh} runs. */
+@Command(
+        name = "demo",
+        mixinStandardHelpOptions = true,
+        description = "Kills a real primary and shows what becomes of it.")
+public final class Demo implements Callable<Integer> {
+    private static final int WRITES_PER_SECOND = 1_000;
+    /** The write rate for clusters. All nodes share this machine's processors with the client. */
+    private static final int DOCUMENTS_PER_SECOND = 100;
+
+    /** How long a write waits for replicas: far more than a working replica takes, and less than the client's limit for an answer. */
+    private static final int WAIT_MILLIS = 500;
+
+    /** How often a demo that is kept looks for the file that asks for repairs. */
+    private static final int REPAIR_POLL_MILLIS = 500;
+
+    /** The product's default timing profile: the demo shows what a user gets. */
+    private static final String PROFILE = "normal";
+
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
+
+    @Option(
+            names = "--engine",
+            description = "mysql, mariadb, redis or elasticsearch",
+            defaultValue = "mysql",
+            converter = EngineConverter.class)
+    private TestClusterSpec.Engine engine = TestClusterSpec.Engine.MYSQL;
+
+    @Option(
+            names = "--fault",
+            description = "kill, hang or partition",
+            defaultValue = "kill",
+            converter = FaultConverter.class)
+    private Fault fault = Fault.KILL;
+
+    @Option(
+            names = "--wait",
+            paramLabel = "REPLICAS",
+            description = "redis: the client waits after each write until so many replicas have it")
+    private int waitReplicas;
+
+    @Option(names = "--json", description = "the last line is one JSON object")
+    private boolean json;
+
+    @Option(names = "--keep", description = "leave everything running until Ctrl-C")
+    private boolean keep;
+
+    /** Reads an engine's name. */
+    public static final class EngineConverter implements CommandLine.ITypeConverter<TestClusterSpec.Engine> {
+        @Override
+        public TestClusterSpec.Engine convert(String value) {
+            return EnumNames.parse(TestClusterSpec.Engine.class, value);
+        }
+    }
+
+    /** Reads a fault's name. */
+    public static final class FaultConverter implements CommandLine.ITypeConverter<Fault> {
+        @Override
+        public Fault convert(String value) {
+            return EnumNames.parse(Fault.class, value);
+        }
+    }
+
+    /** Exits with 0 when a switch was seen that lost nothing. */
+    public static void main(String[] arguments) {
+        System.exit(new CommandLine(new Demo()).execute(arguments));
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        Optional<String> error = validateWait(engine, waitReplicas);
+        if (error.isPresent()) {
+            System.err.println(error.get());
+            return CommandLine.ExitCode.USAGE;
+        }
+        boolean separateHosts = fault == Fault.PARTITION;
+        if (separateHosts && VirtualNetwork.unavailableReason().isPresent()) {
+            System.err.println(
+                    "--fault partition: " + VirtualNetwork.unavailableReason().get());
+            return 1;
+        }
+        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-demo-");
+        log("everything's files are in " + workDir);
+        boolean elasticsearch = engine == TestClusterSpec.Engine.ELASTICSEARCH;
+        if (elasticsearch && separateHosts) {
+            System.err.println(
+                    "--fault partition: can't be shown with elasticsearch yet, whose nodes share this machine");
+            return CommandLine.ExitCode.USAGE;
+        }
+        int rate = elasticsearch ? DOCUMENTS_PER_SECOND : WRITES_PER_SECOND;
+        log("starting BIND, 3 masters, and a group of "
+                + (elasticsearch
+                        ? "2 elasticsearch clusters, of 3 and 2 nodes, with an agent beside each node (takes a minute)"
+                        : "4 " + engine.label() + " servers with an agent beside each"));
+        int exitCode;
+        try {
+            exitCode = run(workDir, separateHosts, elasticsearch, rate);
+        } catch (IOException | SQLException | RuntimeException e) {
+            exitCode = reportFailure(e);
+        }
+        return finish(exitCode, workDir);
+    }
+
+    /** Prints why the demo has failed; returns the exit code. */
+    static int reportFailure(Exception e) {
+        // What follows in the message are logs, which are kept.
+        String cause = String.valueOf(e.getMessage()).lines().findFirst().orElse(e.toString());
+        System.err.println("==> the demo has failed: " + cause);
+        return 1;
+    }
+
+    /** Keeps the logs if the demo didn't end well; returns the exit code. */
+    static int finish(int exitCode, Path workDir) throws IOException {
+        if (exitCode != 0) {
+            Path logs = TestCluster.saveLogs(workDir, Files.createTempDirectory("ha-arbiter-demo-logs-"));
+            System.err.println("==> the logs of all servers, agents and masters are kept in " + logs);
+        }
+        return exitCode;
+    }
+
+    private int run(Path workDir, boolean separateHosts, boolean elasticsearch, int rate)
+            throws IOException, SQLException, InterruptedException {
+        try (TestCluster cluster = TestCluster.open(
+                TestClusterSpec.of(engine, workDir, separateHosts).withProfile(PROFILE))) {
+            DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
+            log("the group was adopted: " + primary.name() + " (" + primary.address() + ") is primary, and "
+                    + cluster.writeName() + " points to it");
+            // Its replicas are on their way to it, and a cluster isn't promoted before it was compared with the
+            // primary.
+            cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
+            cluster.api().awaitStable();
+            hactl(cluster, "status");
+            log("a client writes " + rate + (engine.isSql() ? " rows" : elasticsearch ? " documents" : " keys")
+                    + " a second"
+                    + (waitReplicas > 0 ? ", each with WAIT " + waitReplicas + "," : "") + " through "
+                    + cluster.writeName()
+                    + "; then: "
+                    + fault.label() + " " + primary.name());
+            FailoverRun.Result result = FailoverRun.run(
+                    cluster,
+                    new ArbiterSystem(cluster),
+                    new FailoverRun.Spec(
+                            fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1, Duration.ZERO));
+            log("the switch and its time without writes, as the arbiter logged them:");
+            hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
+            log("the group now:");
+            hactl(cluster, "group", "show", TestCluster.GROUP);
+            report(result);
+            if (mayLoseWrites(engine, waitReplicas)) {
+                log("a Redis primary acknowledges before any replica has the write, so such a client can lose some;"
+                        + " one that writes with WAIT 1 doesn't (--wait 1)");
+            }
+            if (engine == TestClusterSpec.Engine.REDIS) {
+                log("clients of Redis Sentinel ask any of "
+                        + cluster.sentinels().stream().map(HostPort::toString).collect(Collectors.joining(", "))
+                        + " for the primary of " + TestCluster.GROUP);
+            }
+            if (keep) {
+                keepRunning(cluster, workDir.resolve("mend"));
+            }
+            if (json) {
+                System.out.println(new ObjectMapper().writeValueAsString(asJson(result)));
+            }
+            return (result.lost() == 0 || mayLoseWrites(engine, waitReplicas)) && result.twoWritersMillis() == 0
+                    ? 0
+                    : 1;
+        }
+    }
+
+    /** The client that the demo writes with. */
+    public static DataClient writeClient(TestCluster cluster, int waitReplicas) {
+        return waitReplicas == 0 ? cluster.dataClient() : DataClient.redisWithWait(waitReplicas, WAIT_MILLIS);
+    }
+
+    /** True if a client with this engine and wait was never promised that acknowledged writes stay. */
+    public static boolean mayLoseWrites(TestClusterSpec.Engine engine, int waitReplicas) {
+        return engine == TestClusterSpec.Engine.REDIS && waitReplicas == 0;
+    }
+
+    /** The mistake in {@code --wait}; empty if there is none. */
+    public static Optional<String> validateWait(TestClusterSpec.Engine engine, int waitReplicas) {
+        if (waitReplicas < 0) {
+            return Optional.of("--wait: " + waitReplicas + " (must be 0 or more)");
+        }
+        return waitReplicas > 0 && engine != TestClusterSpec.Engine.REDIS
+                ? Optional.of("--wait: only clients of redis can wait for replicas; with " + engine.label()
+                        + " the server itself does")
+                : Optional.empty();
+    }
+
+    private static void report(FailoverRun.Result result) {
+        log("conditions: profile " + PROFILE + ", client " + result.client() + ", first failover of new processes");
+        log("phases (ms): ");
+        result.phases()
+                .forEach((phase, millis) -> System.out.printf(Locale.ROOT, "      %-28s %8.1f%n", phase, millis));
+        System.out.printf(
+                Locale.ROOT,
+                "==> %s -> %s: the client was without an acknowledged write for %.1f ms; %d writes acknowledged, %d lost; "
+                        + "two writers for %.1f ms%n",
+                result.from(),
+                result.to(),
+                result.outageMillis(),
+                result.acknowledged(),
+                result.lost(),
+                result.twoWritersMillis());
+    }
+
+    static Map<String, Object> asJson(FailoverRun.Result result) {
+        Map<String, Object> values = new LinkedHashMap<>();
+        values.put("engine", result.engine());
+        values.put("fault", result.fault());
+        values.put("profile", PROFILE);
+        values.put("warm_ups", 0);
+        values.put("client", result.client());
+        values.put("outage_ms", result.outageMillis());
+        values.put("first_write_ms", result.firstWriteMillis());
+        values.put("phases_ms", result.phases());
+        values.put("acked", result.acknowledged());
+        values.put("lost", result.lost());
+        values.put("two_writers_ms", result.twoWritersMillis());
+        return values;
+    }
+
+    private static void hactl(TestCluster cluster, String... arguments) throws IOException, InterruptedException {
+        HactlRunner.run(cluster, arguments);
+    }
+
+    /** Never returns: the lab's own shutdown hooks end the processes. A file asks for repairs, since the demo may run in the background. */
+    private static void keepRunning(TestCluster cluster, Path repairFile) throws IOException, InterruptedException {
+        log("everything is left running until Ctrl-C. In another terminal you can try:");
+        System.out.println("      export HA_MASTERS=" + cluster.api().addresses());
+        System.out.println("      scripts/hactl status");
+        System.out.println("      scripts/hactl why " + TestCluster.GROUP);
+        System.out.println("      touch " + repairFile + "    # starts the servers that have ended");
+        log("the console: " + consoleUrl(cluster));
+        while (true) {
+            Thread.sleep(REPAIR_POLL_MILLIS);
+            if (Files.deleteIfExists(repairFile)) {
+                log("starting the servers that have ended, and rebuilding those that need it");
+                try {
+                    cluster.recover(START_TIMEOUT);
+                    log("the group is whole");
+                } catch (IOException | IllegalStateException e) {
+                    log("the group isn't whole (scripts/hactl why " + TestCluster.GROUP + " says more): "
+                            + e.getMessage());
+                }
+            }
+        }
+    }
+
+    /** The console's URL for a browser on this machine. */
+    static String consoleUrl(TestCluster cluster) {
+        return "http://" + cluster.adminAddress(cluster.masterNames().get(0)) + "/console/";
+    }
+
+    static void log(String text) {
+        System.out.println("==> " + text);
+    }
+}

@@ -1,0 +1,81 @@
+package org.haarbiter.sim;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.PriorityQueue;
+
+/** Virtual time: a schedule of events, whose order depends only on what was put in. */
+final class EventQueue {
+    private record Event(long atNanos, long sequence, Runnable action) implements Comparable<Event> {
+        @Override
+        public int compareTo(Event other) {
+            int byTime = Long.compare(atNanos, other.atNanos);
+            return byTime != 0 ? byTime : Long.compare(sequence, other.sequence);
+        }
+    }
+
+    private static final int RECENT_EVENTS = 80;
+
+    private final PriorityQueue<Event> events = new PriorityQueue<>();
+    private final ArrayDeque<String> recent = new ArrayDeque<>();
+    private final List<String> trace = new ArrayList<>();
+    private final boolean keepTrace;
+    private long now;
+    private long sequence;
+    private long count;
+
+    /**
+     * Creates a timeline.
+     *
+     * @param keepTrace true to keep the whole transcript, not only its end
+     */
+    EventQueue(boolean keepTrace) {
+        this.keepTrace = keepTrace;
+    }
+
+    long now() {
+        return now;
+    }
+
+    long count() {
+        return count;
+    }
+
+    void schedule(long nanos, Runnable action) {
+        events.add(new Event(now + Math.max(0, nanos), sequence++, action));
+    }
+
+    /** Runs the next event; false where none is left before the end. */
+    boolean step(long endNanos) {
+        Event next = events.peek();
+        if (next == null || next.atNanos() > endNanos) {
+            now = endNanos;
+            return false;
+        }
+        events.remove();
+        now = next.atNanos();
+        count++;
+        next.action().run();
+        return true;
+    }
+
+    void log(String line) {
+        String entry = (now / 1_000_000) + "." + (now / 100_000 % 10) + " " + line;
+        if (keepTrace) {
+            trace.add(entry);
+        }
+        recent.addLast(entry);
+        if (recent.size() > RECENT_EVENTS) {
+            recent.removeFirst();
+        }
+    }
+
+    List<String> recent() {
+        return List.copyOf(recent);
+    }
+
+    List<String> trace() {
+        return List.copyOf(trace);
+    }
+}

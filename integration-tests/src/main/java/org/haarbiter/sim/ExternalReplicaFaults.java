@@ -1,0 +1,98 @@
+package org.haarbiter.sim;
+
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ReplicaConnections.Connection;
+import org.haarbiter.master.core.state.Group;
+
+/**
+ * Connects a replica without an agent to a SQL primary for a while. Most of them acknowledge commits, often while members are cut off
+ * from the primary, and the primary or the masters often die shortly before or after the client leaves. These faults have their own
+ * random stream.
+ */
+final class ExternalReplicaFaults {
+    /** An outsider acknowledges sooner than most members. */
+    static final long ACK_DELAY_NANOS = 300_000;
+
+    private static final String SEMI_SYNC_HOST = "semi-sync-outsider";
+
+    /** One connection of a client that is no member. */
+    record ExternalReplica(int number, boolean semiSync) {
+        Connection connection() {
+            // Every other one is a binlog consumer that gives no identity.
+            return new Connection(
+                    number % 2 == 0 ? "" : "outsider-" + number, semiSync ? SEMI_SYNC_HOST : "asynchronous-outsider");
+        }
+    }
+
+    private final World world;
+    private final FaultInjector faults;
+    private final SeededRandom random;
+    private int connections;
+
+    ExternalReplicaFaults(World world, FaultInjector faults, SeededRandom random) {
+        this.world = world;
+        this.faults = faults;
+        this.random = random;
+    }
+
+    /** True if the report lists an outsider that acknowledges. */
+    static boolean showsExternalSyncReplica(MemberReport report) {
+        return report.ackStatus().replicas().connections().stream()
+                .anyMatch(connection -> connection.address().equals(SEMI_SYNC_HOST));
+    }
+
+    void start() {
+        world.identifiesReplicas = true;
+        schedule(1_500, 5_000, this::connect);
+    }
+
+    private void connect() {
+        schedule(3_000, 7_000, this::connect);
+        SimGroup group = world.groups.get(random.nextInt(world.groups.size()));
+        Group committed = world.committed(group);
+        if (committed == null || !group.kind.gtidBased()) {
+            return;
+        }
+        SimServer primary = group.server(committed.primary());
+        ExternalReplica external = new ExternalReplica(++connections, random.percent(85));
+        world.count(external.semiSync() ? "fault-semi-sync-outsider" : "fault-asynchronous-outsider");
+        world.eventQueue.log(external + " connects to " + primary.name);
+        primary.connectExternalReplica(external);
+        if (random.percent(70)) {
+            cutOffReplicas(primary, random.percent(70) ? 100 : 50);
+        }
+        int connectedMillis = 20 + random.nextInt(1_500);
+        // Also after the faults have ended: the group must then become ready again without an operator.
+        world.eventQueue.schedule(connectedMillis * 1_000_000L, () -> {
+            world.eventQueue.log(external + " leaves " + primary.name);
+            primary.disconnectExternalReplica();
+        });
+        if (random.percent(30)) {
+            schedule(
+                    connectedMillis,
+                    connectedMillis + 300,
+                    () -> world.masters.forEach(master -> faults.killMaster(master, random.millis(50, 400))));
+        }
+        if (random.percent(70)) {
+            schedule(connectedMillis / 2, connectedMillis + 2_500, () -> faults.kill(primary));
+        }
+    }
+
+    /** Cuts the primary off from each replica with this probability, for up to four seconds. */
+    private void cutOffReplicas(SimServer primary, int percent) {
+        for (SimServer replica : primary.group.servers) {
+            if (replica != primary && random.percent(percent)) {
+                world.network.cut(primary.name, replica.name, true);
+                schedule(500, 4_000, () -> world.network.heal(primary.name, replica.name));
+            }
+        }
+    }
+
+    private void schedule(int fromMillis, int toMillis, Runnable action) {
+        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
+            if (!world.healed) {
+                action.run();
+            }
+        });
+    }
+}

@@ -1,0 +1,772 @@
+package org.haarbiter.sim;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Invariants;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.PolicyEntries;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/** Knows all that happened, and checks the invariants of the design against it. */
+final class InvariantChecker {
+
+    /** A broken invariant; ends the run. */
+    static final class Violation extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+        final String invariant;
+
+        Violation(String invariant, String message) {
+            super(invariant + ": " + message);
+            this.invariant = invariant;
+        }
+    }
+
+    static final String EPOCH_REUSED = "2 no epoch is reused";
+
+    /** The slack on the lag bound. A position is older than the moment at which it was heard, by one probe and a slow link. */
+    private static final long BOUND_SLACK_MILLIS = 1_200;
+
+    static final String RESTORED_PROMOTED = "25 a restored member wipes nobody";
+    static final String CLONE_ACCEPTED = "26 a clone displaces nobody";
+
+    private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
+    private static final long SLOT_TIMEOUT_NANOS = 4_000_000_000L;
+    private static final long HEARTBEAT_TIMEOUT_NANOS = 500_000_000;
+    private static final long SLACK_NANOS = 100_000_000;
+
+    private record AckedWrite(long transaction, long nanos) {}
+
+    private static final class GroupHistory {
+        final TreeMap<String, Long> writerEpochs = new TreeMap<>();
+        final List<Long> ackedWrites = new ArrayList<>();
+        final ArrayList<AckedWrite> recentWrites = new ArrayList<>();
+
+        /** The transactions that were acknowledged while somebody kept commits from waiting, by server. */
+        final TreeMap<String, List<Long>> tamperedWrites = new TreeMap<>();
+
+        /** True if the newest primary was chosen by the proof that no replica acknowledges to the previous primary. */
+        boolean losslessChoice;
+
+        @Nullable
+        SimServer lastWriter;
+
+        long lastWriteEpoch;
+
+        @Nullable
+        SimServer lastPromoted;
+
+        long promotedEpoch;
+        /** The members that followed when the newest primary was chosen. */
+        List<String> replicas = List.of();
+
+        /** The commits that somebody kept from waiting while the log said that they needn't wait, by server. */
+        final TreeMap<String, List<Long>> unwaitedWrites = new TreeMap<>();
+
+        /**
+         * The current primary's writes that needed the ack of a client outside the group. They become {@link #onAcknowledged} once the
+         * arbiter is bound to know of that client.
+         */
+        final List<Long> externallyAcked = new ArrayList<>();
+
+        /** The primary's report on which the leader based each proposal, in seeds with {@link ExternalReplicaFaults}. */
+        final IdentityHashMap<LogEntry, ReceivedReport> reports = new IdentityHashMap<>();
+
+        /** Every write that a client saw acknowledged, whether or not a guarantee covered it. */
+        final Set<Long> everAcked = new HashSet<>();
+
+        /** The transactions that restores have taken from a server. */
+        final TreeSet<Long> erased = new TreeSet<>();
+
+        /** Those of {@link #erased} that the masters had not heard of. The guarantee does not cover them. */
+        final TreeSet<Long> unreported = new TreeSet<>();
+
+        /**
+         * By restored replica, its erased transactions that the failed primary had not reported. They become {@link #unreported} once the
+         * replica receives again: it may then catch up with the primary's last report, and still lack them.
+         */
+        final TreeMap<String, List<Long>> unreportedAfterCatchUp = new TreeMap<>();
+
+        /** True if, since a primary last opened, a candidate was chosen because all members were back and none had more. */
+        boolean comparedAll;
+
+        /** How long the switch had taken when the newest candidate was chosen. */
+        long choiceNanos;
+
+        boolean lossAccepted;
+        long lossEpoch;
+
+        /** Records that an operator accepts a loss from this epoch on. If a loss was accepted before, the earlier epoch counts. */
+        void acceptLoss(long epoch) {
+            lossEpoch = lossAccepted ? Math.min(lossEpoch, epoch) : epoch;
+            lossAccepted = true;
+        }
+
+        /** The primary that agents were told for each epoch. */
+        final TreeMap<Long, String> primaries = new TreeMap<>();
+
+        boolean diverged;
+        long lastAckNanos = Long.MIN_VALUE;
+
+        /** The time at which the current switch began; {@link Long#MAX_VALUE} while no switch is under way. */
+        long switchStartNanos = Long.MAX_VALUE;
+
+        @Nullable
+        SimServer lastAckServer;
+    }
+
+    private final World world;
+    private final TreeMap<String, GroupHistory> groups = new TreeMap<>();
+    private final List<ClusterState> states = new ArrayList<>();
+    private final List<Integer> indexes = new ArrayList<>();
+
+    InvariantChecker(World world) {
+        this.world = world;
+    }
+
+    private GroupHistory history(String group) {
+        return groups.computeIfAbsent(group, g -> new GroupHistory());
+    }
+
+    Violation violation(String invariant, String message) {
+        return new Violation(invariant, message);
+    }
+
+    ClusterState latestState() {
+        return states.isEmpty() ? ClusterState.empty() : states.get(states.size() - 1);
+    }
+
+    /** Forgets the log after this index, to which all masters were restored. What servers and clients saw stays known. */
+    void onRestored(int index) {
+        while (!indexes.isEmpty() && indexes.get(indexes.size() - 1) > index) {
+            indexes.remove(indexes.size() - 1);
+            states.remove(states.size() - 1);
+        }
+        groups.values().forEach(history -> history.switchStartNanos = Long.MAX_VALUE);
+    }
+
+    /** Checks that no two agents accept different primaries for one epoch, as they would from masters that reuse it. */
+    void onGoalAccepted(SimServer server, Goal goal) {
+        String primary = goal.stamp().primary();
+        String before =
+                primary.isEmpty() ? null : history(server.group.name).primaries.putIfAbsent(goal.epoch(), primary);
+        if (before != null && !before.equals(primary)) {
+            throw violation(
+                    EPOCH_REUSED,
+                    server.name + " accepts " + primary + " as the primary of epoch " + goal.epoch() + ", which was "
+                            + before);
+        }
+    }
+
+    /** The member that agents were last told to be the primary. */
+    String latestPrimary(SimGroup group) {
+        return history(group.name).primaries.lastEntry().getValue();
+    }
+
+    void onApplied(SimMaster master, int index, LogEntry entry, ClusterState before, ClusterState after) {
+        String violation = Invariants.findViolation(before, after, entry);
+        if (violation != null) {
+            throw violation("2 epochs only grow", violation);
+        }
+        int lastIndex = indexes.isEmpty() ? 0 : indexes.get(indexes.size() - 1);
+        if (index <= lastIndex) {
+            int position = java.util.Collections.binarySearch(indexes, index);
+            // Comparing thousands of groups at each entry would take most of the run.
+            boolean compareState = !world.isLarge() || index % 100 == 0;
+            if (position < 0 || (compareState && !states.get(position).equals(after))) {
+                throw violation("9 nothing is skipped", master.name + " has another state at index " + index);
+            }
+            return;
+        }
+        indexes.add(index);
+        states.add(after);
+        boolean stale = before.equals(after);
+        world.count(stale ? "entry-too-late" : entry.getClass().getSimpleName());
+        world.eventQueue.log("applied " + index + ": " + World.describe(entry) + (stale ? " (too late)" : ""));
+        if (world.endpoints != null) {
+            world.endpoints.onApplied();
+        }
+        Group oldGroup = before.group(entry.group());
+        Group newGroup = after.group(entry.group());
+        if (newGroup == null || stale) {
+            return;
+        }
+        GroupHistory history = history(newGroup.name());
+        if (entry instanceof MemberEntries.GroupAdopted adopted && adopted.acceptDataLoss()) {
+            history.acceptLoss(newGroup.epoch());
+            world.count("data-loss-accepted");
+        }
+        if (oldGroup != null) {
+            protectExternallyAcked(history, entry, oldGroup);
+        }
+        if (entry instanceof PolicyEntries.RequiredAcksChanged
+                && oldGroup != null
+                && newGroup.requiredAcks() > oldGroup.requiredAcks()) {
+            // The primary was looked at before somebody kept these from waiting: nobody can have known of them.
+            List<Long> unnoticed = history.unwaitedWrites.remove(newGroup.primary());
+            if (unnoticed != null) {
+                history.ackedWrites.removeAll(unnoticed);
+                history.tamperedWrites
+                        .computeIfAbsent(newGroup.primary(), name -> new ArrayList<>())
+                        .addAll(unnoticed);
+            }
+        }
+        if (newGroup.phase() instanceof Phase.Steady) {
+            history.switchStartNanos = Long.MAX_VALUE;
+        }
+        if (entry instanceof SwitchEntries.SwitchStarted started) {
+            world.count("switch-" + started.trigger());
+            checkConcurrencyLimit(started);
+            history.switchStartNanos =
+                    started.switchover() ? Long.MAX_VALUE : Math.min(history.switchStartNanos, world.eventQueue.now());
+            if (started.switchover()) {
+                world.count("switch-planned" + (started.repointedReplica() == null ? "" : "-with-vanguard"));
+            }
+            if (started.acceptDataLoss()) {
+                history.acceptLoss(newGroup.epoch());
+                world.count("data-loss-accepted");
+            }
+        }
+        if (entry instanceof SwitchEntries.CandidateSelected chosen && oldGroup != null) {
+            history.comparedAll |= chosen.proof().startsWith("all servers of the group are back");
+            history.choiceNanos = Math.max(0, world.eventQueue.now() - history.switchStartNanos);
+            history.replicas = oldGroup.replicas().stream().map(Member::name).toList();
+        }
+        if (newGroup.phase() instanceof Phase.Promoting
+                && (oldGroup == null
+                        || oldGroup.epoch() != newGroup.epoch()
+                        || !oldGroup.phase().equals(newGroup.phase()))) {
+            history.writerEpochs.put(newGroup.primary(), newGroup.epoch());
+            history.losslessChoice = newGroup.durability() == Durability.LOSSLESS;
+        }
+        if (entry instanceof PolicyEntries.PolicyChanged) {
+            history.ackedWrites.clear();
+            history.externallyAcked.clear();
+            history.recentWrites.clear();
+        }
+    }
+
+    /** Records what the leader knew of the primary when it proposed an entry. */
+    void onProposed(SimMaster leader, LogEntry entry) {
+        Group group = world.identifiesReplicas ? leader.arbiter().state().group(entry.group()) : null;
+        ReceivedReport primary =
+                group == null ? null : leader.arbiter().reportsOf(group.name()).get(group.primary());
+        if (group != null && primary != null && primary.report().instance().equals(group.primaryInstance())) {
+            history(group.name()).reports.put(entry, primary);
+        }
+    }
+
+    /** Records a write that would still be waiting without the ack of a client outside the group. */
+    void onExternalAck(SimServer server, long transaction) {
+        world.count("acknowledged-by-outsider");
+        Group committed = latestState().group(server.group.name);
+        if (committed != null
+                && committed.primary().equals(server.name)
+                && server.group.isLossless()
+                && !server.semiSyncTampered) {
+            history(server.group.name).externallyAcked.add(transaction);
+        }
+    }
+
+    /**
+     * Applies the guarantee for writes that an outsider acknowledged. They must survive a switch if the log or the deciding leader's
+     * latest report shows the outsider, and any later switch once the log says that the replicas have caught up with them. Only the writes
+     * of an outsider that no leader has noticed may be lost.
+     */
+    private void protectExternallyAcked(GroupHistory history, LogEntry entry, Group oldGroup) {
+        ReceivedReport report = history.reports.remove(entry);
+        if (entry instanceof SwitchEntries.CandidateSelected) {
+            boolean noticed = !oldGroup.primaryTerm().unmanagedAcks().isEmpty()
+                    || (report != null && ExternalReplicaFaults.showsExternalSyncReplica(report.report()));
+            if (noticed && !history.externallyAcked.isEmpty()) {
+                world.count("switch-after-outsider-acks");
+                history.ackedWrites.addAll(history.externallyAcked);
+            }
+            history.externallyAcked.clear();
+        } else if (entry instanceof PolicyEntries.UnmanagedAcksChanged changed
+                && changed.clients().isEmpty()
+                && report != null) {
+            SimServer primary = world.groups.stream()
+                    .filter(group -> group.name.equals(oldGroup.name()))
+                    .findFirst()
+                    .orElseThrow()
+                    .server(oldGroup.primary());
+            List<Long> reported = history.externallyAcked.stream()
+                    .filter(transaction -> primary.includes(report.received(), transaction))
+                    .toList();
+            history.ackedWrites.addAll(reported);
+            history.externallyAcked.removeAll(reported);
+        }
+    }
+
+    /** Checks that no more groups than the limit fail over by themselves at once. A switch that takes very long no longer counts. */
+    private void checkConcurrencyLimit(SwitchEntries.SwitchStarted started) {
+        boolean limited = started.trigger() == Trigger.PRIMARY_DEAD
+                || started.trigger() == Trigger.PRIMARY_HUNG
+                || started.trigger() == Trigger.PRIMARY_ISOLATED
+                || started.trigger() == Trigger.PRIMARY_SILENT;
+        long cutoff = world.eventQueue.now() - SLOT_TIMEOUT_NANOS;
+        long others = groups.entrySet().stream()
+                .filter(entry -> !entry.getKey().equals(started.group()))
+                .map(Map.Entry::getValue)
+                .filter(entry -> entry.switchStartNanos != Long.MAX_VALUE && entry.switchStartNanos > cutoff)
+                .count();
+        if (limited && others >= world.timeouts.massFailure().maxConcurrent()) {
+            throw violation(
+                    "11 switches take turns",
+                    "group " + started.group() + " begins to switch while " + others + " others do");
+        }
+    }
+
+    /**
+     * Checks a leader that is about to act on a primary's silence. If many primaries are silent, a master of another site must have
+     * missed this primary too.
+     */
+    void checkUnreachableConfirmed(SimMaster leader, String group) {
+        long now = leader.clock();
+        List<Long> reportAges = new ArrayList<>();
+        int adopted = 0;
+        for (Group other : leader.arbiter().state().groups().values()) {
+            adopted++;
+            ReceivedReport lastReport = leader.arbiter().reportsOf(other.name()).get(other.primary());
+            long reportAge = lastReport == null ? now : now - lastReport.arrivedNanos();
+            if (reportAge > HEARTBEAT_TIMEOUT_NANOS + SLACK_NANOS) {
+                reportAges.add(reportAge);
+            }
+        }
+        int threshold = Math.max(
+                world.timeouts.massFailure().minGroups(),
+                (adopted * world.timeouts.massFailure().minPercent() + 99) / 100);
+        Group target = leader.arbiter().state().group(group);
+        if (reportAges.size() < threshold || target == null) {
+            return;
+        }
+        reportAges.sort(Comparator.reverseOrder());
+        long suspectedNanos = reportAges.get(threshold - 1) - HEARTBEAT_TIMEOUT_NANOS;
+        if (suspectedNanos > (world.timeouts.massFailure().confirmTimeoutMillis() - 500) * 1_000_000L) {
+            return;
+        }
+        world.count("silence-of-many-believed");
+        String leaderSite = world.sites.getOrDefault(leader.name, "");
+        for (SimMaster master : world.masters) {
+            if (!leaderSite.equals(world.sites.get(master.name)) && master.mayReportUnreachable(target.primary())) {
+                return;
+            }
+        }
+        throw violation(
+                "12 many silences are confirmed",
+                leader.name + " takes " + target.primary() + " for silent, as " + (reportAges.size() - 1)
+                        + " others, and every master of another site hears it");
+    }
+
+    /** Records that the server's commits are made to wait again. By now the log must know which commits didn't wait. */
+    void onSemiSyncRestored(SimServer server) {
+        GroupHistory history = history(server.group.name);
+        Group committed = latestState().group(server.group.name);
+        if (committed != null && committed.primary().equals(server.name) && server.group.isLossless()) {
+            world.count("meddling-put-back");
+            history.ackedWrites.addAll(history.tamperedWrites.getOrDefault(server.name, List.of()));
+        }
+        history.tamperedWrites.remove(server.name);
+        history.unwaitedWrites.remove(server.name);
+    }
+
+    /** Forgets the server's commits that were kept from waiting. They are only as safe as the meddling left them. */
+    void discardTamperedWrites(SimServer server) {
+        GroupHistory history = history(server.group.name);
+        history.tamperedWrites.remove(server.name);
+        history.unwaitedWrites.remove(server.name);
+    }
+
+    /**
+     * Checks a bounded group's loss. Every write that the new primary lacks must have been acknowledged not long before the last lost
+     * write.
+     */
+    private void checkBoundedLoss(GroupHistory history, SimGroup group, SimServer server, long epoch) {
+        long maxLagMillis = group.policy().maxLagMillis();
+        boolean accepted = history.lossAccepted && epoch >= history.lossEpoch;
+        List<AckedWrite> lost = history.recentWrites.stream()
+                .filter(a -> !server.contains(a.transaction()))
+                // What restarts have taken from all of them no choice could have kept.
+                .filter(a -> server.group.servers.stream().anyMatch(other -> other.contains(a.transaction())))
+                .toList();
+        if (!lost.isEmpty() && group.policy().durability() == Durability.BOUNDED && maxLagMillis > 0 && !accepted) {
+            world.count("lost-within-bound");
+            long newest = lost.get(lost.size() - 1).nanos();
+            long oldest = lost.get(0).nanos();
+            if (newest - oldest > (maxLagMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
+                throw violation(
+                        "3 bounded means bounded",
+                        server.name + " opened under epoch " + epoch + " without the acknowledged writes of "
+                                + (newest - oldest) / 1_000_000 + " ms (the limit is " + maxLagMillis + ")");
+            }
+        }
+        history.recentWrites.removeAll(lost);
+        history.lossAccepted &= !accepted;
+    }
+
+    /** Checks that a server that came back with less data isn't opened in preference to its replicas that have more. */
+    private void checkRestartKeptHistory(GroupHistory history, SimServer server, long epoch) {
+        if (!server.truncated || (history.lossAccepted && epoch >= history.lossEpoch)) {
+            return;
+        }
+        for (String name : history.replicas) {
+            SimServer replica = server.group.server(name);
+            long extra = replica.firstMissingFrom(server);
+            if (extra != 0 && !replica.restarted) {
+                throw violation(
+                        "13 an empty restart wipes nobody",
+                        server.name + " was restarted and opened under epoch " + epoch + " without "
+                                + SimServer.format(extra) + ", which its follower " + name + " has");
+            }
+        }
+    }
+
+    /** Records the transactions that a restore takes from a server, and those of them that the primary had not reported to every master. */
+    void onRestored(SimServer server, List<Long> erased, List<Long> unreported, boolean primaryFails) {
+        GroupHistory history = history(server.group.name);
+        history.erased.addAll(erased);
+        if (!primaryFails) {
+            history.unreported.addAll(unreported);
+        } else if (!server.writable) {
+            history.unreportedAfterCatchUp.put(server.name, unreported);
+        }
+    }
+
+    /**
+     * Checks that a restored server of a group without the lossless proof isn't opened in preference to a replica that has what the restore
+     * erased. After a long wait, the masters may go on without replicas that stay away.
+     */
+    private void checkRestoredPromotion(GroupHistory history, SimServer server, long epoch) {
+        if (!server.restored
+                || server.group.isLossless()
+                || (history.lossAccepted && epoch >= history.lossEpoch)
+                || history.choiceNanos >= REPLICA_WAIT_NANOS) {
+            return;
+        }
+        for (String name : history.replicas) {
+            for (long transaction : history.erased) {
+                if (!server.contains(transaction)
+                        && server.group.server(name).contains(transaction)
+                        && !history.unreported.contains(transaction)) {
+                    throw violation(
+                            RESTORED_PROMOTED,
+                            server.name + " was restored and opened under epoch " + epoch + " without "
+                                    + SimServer.format(transaction) + ", which its replica " + name + " has");
+                }
+            }
+        }
+    }
+
+    /** Checks a master that has accepted a clone's agent in place of the original's, which it last heard this long ago. */
+    void checkCloneTakeover(SimMaster master, SimServer original, long reportAgeNanos) {
+        if (reportAgeNanos < HEARTBEAT_TIMEOUT_NANOS - SLACK_NANOS) {
+            throw violation(
+                    CLONE_ACCEPTED,
+                    master.name + " accepted a clone of " + original.name + ", whose agent reported "
+                            + reportAgeNanos / 1_000_000 + " ms ago");
+        }
+    }
+
+    /** Records and checks that a server has opened writes. */
+    void onWritable(SimServer server, long epoch) {
+        SimGroup group = server.group;
+        world.eventQueue.log("server " + server.name + " opens under epoch " + epoch);
+        world.count("opened");
+        GroupHistory history = history(group.name);
+        // In a lossless group a switch needn't wait for the old primary's permission to end: until then it may even
+        // open
+        // again, since nobody acknowledges to it.
+        boolean harmless = history.losslessChoice
+                && epoch < history.promotedEpoch
+                && history.writerEpochs.getOrDefault(server.name, 0L) == epoch;
+        if (epoch <= history.promotedEpoch && server != history.lastPromoted && !harmless) {
+            throw violation(
+                    "2 epochs only grow",
+                    server.name + " opened under epoch " + epoch + " after epoch " + history.promotedEpoch);
+        }
+        if (harmless) {
+            return;
+        }
+        if (epoch > history.promotedEpoch) {
+            checkRestartKeptHistory(history, server, epoch);
+            checkRestoredPromotion(history, server, epoch);
+        }
+        history.promotedEpoch = epoch;
+        history.lastPromoted = server;
+        if (!group.isLossless()) {
+            checkBoundedLoss(history, group, server, epoch);
+            return;
+        }
+        if (history.lossAccepted && epoch >= history.lossEpoch) {
+            history.ackedWrites.removeIf(t -> !server.contains(t));
+            history.lossAccepted = false;
+            history.diverged = true;
+        }
+        // A restart or a restore took it from each server that had it. After a restore, only comparing all members may
+        // accept that.
+        boolean comparedAll = history.comparedAll;
+        history.comparedAll = false;
+        if (history.ackedWrites.removeIf(
+                t -> (group.kind == PositionKind.MARIADB_GTID || (comparedAll && history.erased.contains(t)))
+                        && group.servers.stream().noneMatch(other -> other.contains(t)))) {
+            world.count("acknowledged-and-nowhere");
+        }
+        history.ackedWrites.removeIf(t -> history.unreported.contains(t) && !server.contains(t));
+        for (long transaction : history.ackedWrites) {
+            if (!server.contains(transaction)) {
+                throw violation(
+                        "3 lossless means lossless",
+                        server.name + " opened under epoch " + epoch + " without acknowledged write "
+                                + SimServer.format(transaction));
+            }
+        }
+    }
+
+    /**
+     * Checks a heartbeat of an agent that has promoted its server. A report with values from before the promotion would make the leader
+     * treat a writable primary as fenced, or as a primary whose commits need no acks and that therefore cannot be replaced.
+     */
+    void checkReportAfterPromotion(SimServer server, MemberReport report) {
+        if (server.writable
+                && report.instance().equals(server.instance())
+                && (!report.writable() || report.requiredAcks() < server.minRequiredAcks)) {
+            throw violation(
+                    "18 reports reflect a promotion",
+                    server.name + " is writable with at least " + server.minRequiredAcks
+                            + " required acks, but its agent reports writable=" + report.writable() + " with "
+                            + report.requiredAcks());
+        }
+    }
+
+    /** Records and checks that a client has seen its write acknowledged. */
+    void onAcknowledged(SimServer server, long transaction) {
+        world.ackedWrites++;
+        SimGroup group = server.group;
+        GroupHistory history = history(group.name);
+        history.everAcked.add(transaction);
+        long epoch = history.writerEpochs.getOrDefault(server.name, 0L);
+        SimServer promoted = history.lastPromoted;
+        Group committed = latestState().group(group.name);
+        boolean noAcksRequired =
+                committed != null && committed.primary().equals(server.name) && committed.requiredAcks() == 0;
+        if (server.semiSyncTampered && !noAcksRequired) {
+            // Nobody can promise anything of a commit that somebody kept from waiting, until the log knows.
+            world.count("acknowledged-while-meddled");
+            history.tamperedWrites
+                    .computeIfAbsent(server.name, name -> new ArrayList<>())
+                    .add(transaction);
+            return;
+        }
+        boolean lossless = group.isLossless();
+        // An acknowledgement that was under way when the replica was sealed may still come; what it acknowledges isn't
+        // lost.
+        boolean onNewPrimary = history.losslessChoice && promoted != null && promoted.contains(transaction);
+        // A person who accepts a loss gives up the proof, that an old primary gets no acknowledgement, which stands in
+        // for an
+        // agent that can't fence.
+        boolean accepted = server.unsupervised && epoch < history.lossEpoch;
+        if (epoch < history.lastWriteEpoch && !onNewPrimary && !accepted) {
+            SimServer writer = history.lastWriter;
+            throw violation(
+                    "1 one writer",
+                    server.name + " (epoch " + epoch + ") acknowledged " + SimServer.format(transaction) + " after "
+                            + (writer == null ? "?" : writer.name) + " had under epoch " + history.lastWriteEpoch);
+        }
+        if (lossless
+                && history.losslessChoice
+                && promoted != null
+                && history.promotedEpoch > epoch
+                && !onNewPrimary
+                && epoch >= history.lossEpoch) {
+            throw violation(
+                    "3 lossless means lossless",
+                    server.name + " acknowledged " + SimServer.format(transaction) + " which " + promoted.name
+                            + ", open under epoch " + history.promotedEpoch + ", lacks");
+        }
+        if (epoch >= history.lastWriteEpoch) {
+            history.lastWriteEpoch = epoch;
+            history.lastWriter = server;
+            history.lastAckNanos = world.eventQueue.now();
+            history.lastAckServer = server;
+        }
+        if (committed == null && server.requiredAcks == 0) {
+            // The group isn't adopted, so nobody has promised anything of what only this server had.
+            return;
+        }
+        if (lossless && (epoch >= history.lossEpoch)) {
+            history.ackedWrites.add(transaction);
+            if (server.semiSyncTampered) {
+                history.unwaitedWrites
+                        .computeIfAbsent(server.name, name -> new ArrayList<>())
+                        .add(transaction);
+            }
+        } else if (group.policy().durability() == Durability.BOUNDED) {
+            history.recentWrites.add(new AckedWrite(transaction, world.eventQueue.now()));
+        }
+    }
+
+    /**
+     * Checks the moment at which load balancers are told that this server takes writes. They must be told that of no other server of the
+     * group, except a server to which no replica acknowledges.
+     */
+    void checkAdvertisedWriter(SimServer server) {
+        GroupHistory history = history(server.group.name);
+        long epoch = server.group.agent(server.name).advertisedEpoch();
+        for (SimServer other : server.group.servers) {
+            long otherEpoch =
+                    other == server ? 0 : server.group.agent(other.name).advertisedEpoch();
+            if (otherEpoch == 0) {
+                continue;
+            }
+            world.count("two-told-writable");
+            // A switch of a lossless group needn't wait until the former primary's permission ends.
+            if (epoch == otherEpoch || !history.losslessChoice) {
+                throw violation(
+                        "16 load balancers are sent to one",
+                        server.name + " (epoch " + epoch + ") and " + other.name + " (epoch " + otherEpoch
+                                + ") are both said to take writes");
+            }
+        }
+    }
+
+    /**
+     * A server that runs and holds every acknowledged write of its lossless group, if that can be known; null if there is none. A
+     * restarted MariaDB server may have dropped writes that it had acknowledged. Then the other servers must be there and know better.
+     */
+    @Nullable
+    String serverWithAllWrites(SimGroup group) {
+        GroupHistory history = history(group.name);
+        // A restore may erase the only copy of a write that was acknowledged before the group became lossless.
+        if (history.erased.stream()
+                .filter(history.everAcked::contains)
+                .anyMatch(erased -> group.servers.stream().noneMatch(server -> server.contains(erased)))) {
+            return null;
+        }
+        for (SimServer server : group.servers) {
+            if (group.isLossless()
+                    && (group.kind == PositionKind.MYSQL_GTID || replicasHaveFullHistory(group))
+                    && server.isResponsive()
+                    && !server.rebuilding
+                    && !server.brokenApplier
+                    && history.ackedWrites.stream().allMatch(server::contains)
+                    && coversFloor(group, server)
+                    && !primaryHasErrantWrites(group, server)
+                    // What one has that can't apply it may have been promised, for all that anybody knows.
+                    && group.servers.stream()
+                            .noneMatch(
+                                    other -> other.brokenApplier && other.firstClientWriteMissingFrom(server) != 0)) {
+                return server.name;
+            }
+        }
+        return null;
+    }
+
+    /** True if the log's primary is ahead of the server only by transactions that it wrote as a replica. These look like clients' writes. */
+    private boolean primaryHasErrantWrites(SimGroup group, SimServer server) {
+        Group committed = latestState().group(group.name);
+        SimServer primary = committed == null ? server : group.server(committed.primary());
+        return primary.firstMissingFrom(server) != 0 && primary.firstClientWriteMissingFrom(server) == 0;
+    }
+
+    /** False if the server lacks something that an earlier candidate had. The masters cannot know that it was never acknowledged. */
+    private boolean coversFloor(SimGroup group, SimServer server) {
+        Group committed = latestState().group(group.name);
+        return committed == null
+                || group.kind.parse(server.probe().received()).covers(group.kind.parse(committed.floor()));
+    }
+
+    private boolean replicasHaveFullHistory(SimGroup group) {
+        Group committed = latestState().group(group.name);
+        return group.kind == PositionKind.MARIADB_GTID
+                && committed != null
+                && committed.requiredAcks() > 0
+                && committed.replicas().size() == group.servers.size() - 1
+                && !(committed.phase() instanceof Phase.Sealing sealing && sealing.target() != null)
+                && committed.replicas().stream()
+                        .map(replica -> group.agent(replica.name()).report())
+                        .allMatch(report -> report != null && report.historyComplete());
+    }
+
+    /** Checks a replica that has begun to receive from a source. */
+    void onReplicating(SimServer replica, SimServer source) {
+        GroupHistory history = history(replica.group.name);
+        history.unreported.addAll(history.unreportedAfterCatchUp.getOrDefault(replica.name, List.of()));
+        if (history.promotedEpoch == 0 || history.lastPromoted != source || history.diverged) {
+            return;
+        }
+        Group group = latestState().group(replica.group.name);
+        if (group == null
+                || !group.primary().equals(source.name)
+                || !group.members().containsKey(replica.name)
+                || group.member(replica.name).status() != MembershipStatus.FOLLOWING) {
+            return;
+        }
+        long extra = replica.firstClientWriteMissingFrom(source);
+        if (extra != 0 && source.isUp() && !(group.phase() instanceof Phase.Sealing)) {
+            throw violation(
+                    "10 histories don't part",
+                    replica.name + " follows " + source.name + " and holds " + SimServer.format(extra)
+                            + ", which that one lacks");
+        }
+    }
+
+    /**
+     * The reason why a group isn't well; null if it is well. A well group is steady, its primary acknowledges writes, DNS shows that
+     * primary, and clients are sent to the replicas that follow.
+     */
+    @Nullable
+    String unhealthyReason(SimGroup simGroup, long since) {
+        Group group = latestState().group(simGroup.name);
+        if (group == null) {
+            return "not adopted";
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return "phase " + group.phase();
+        }
+        if (!group.primaryTerm().unmanagedAcks().isEmpty()) {
+            return "no failover is possible since " + group.primaryTerm().unmanagedAcks() + " acknowledged";
+        }
+        GroupHistory history = history(simGroup.name);
+        SimServer writer = history.lastAckServer;
+        if (history.lastAckNanos < since || writer == null || !writer.name.equals(group.primary())) {
+            return "primary " + group.primary() + " acknowledges nothing";
+        }
+        if (group.dns().publishedEpoch() != group.epoch()
+                || !world.dns.serves(simGroup.name, group.epoch(), group.primary())) {
+            return "DNS doesn't show epoch " + group.epoch();
+        }
+        for (SimServer server : simGroup.servers) {
+            boolean replicating = group.members().containsKey(server.name)
+                    && group.member(server.name).status() == MembershipStatus.FOLLOWING;
+            if (!replicating && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
+                return server.name + " doesn't follow, though it holds nothing that the primary lacks";
+            }
+            if (replicating
+                    && !server.brokenApplier
+                    && !group.dns().serving().healthy().contains(server.name)) {
+                return "clients aren't sent to " + server.name + ", though it follows";
+            }
+        }
+        return null;
+    }
+}

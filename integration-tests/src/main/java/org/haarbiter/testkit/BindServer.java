@@ -1,0 +1,254 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.HostPort;
+import org.xbill.DNS.Name;
+
+/**
+ * A real BIND that serves one zone: a primary that takes signed updates, or a secondary of one. Each change is told to the
+ * secondaries at once. Threads: any.
+ */
+public final class BindServer implements AutoCloseable {
+
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofMillis(200);
+    private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(10);
+
+    private final HostPort address;
+    private final String zone;
+    private final Host host;
+    private final Path directory;
+    private final String configuration;
+    private final String zoneFile;
+    private final ChildProcess process;
+    private boolean addressAdded;
+
+    private BindServer(
+            Path directory, HostPort address, String zone, Host host, String configuration, String zoneFile) {
+        this.directory = directory.toAbsolutePath();
+        this.address = address;
+        this.zone = zone.endsWith(".") ? zone.substring(0, zone.length() - 1) : zone;
+        this.host = host;
+        this.configuration = configuration;
+        this.zoneFile = zoneFile;
+        this.process = new ChildProcess(
+                "named at " + address,
+                host,
+                List.of(
+                        ServerBinaries.bind().path().toString(),
+                        "-g",
+                        "-4",
+                        "-n",
+                        "2",
+                        "-c",
+                        this.directory.resolve("named.conf").toString()),
+                this.directory.resolve("named.log"));
+    }
+
+    /**
+     * Creates a primary server.
+     *
+     * @param directory the directory for all files of the server; it is created
+     * @param address an address of 127.0.0.0/8 and a port; the address is configured on this machine if necessary
+     * @param zone the zone's name, such as {@code ha.test}
+     * @param key the key that signs updates and transfers
+     * @param secondaries the servers that are notified of each change at once
+     */
+    public static BindServer primary(
+            Path directory, HostPort address, String zone, ZoneKey key, List<HostPort> secondaries, Host host) {
+        StringBuilder notifyList = new StringBuilder();
+        for (HostPort secondary : secondaries) {
+            notifyList
+                    .append(secondary.host())
+                    .append(" port ")
+                    .append(secondary.port())
+                    .append("; ");
+        }
+        String configuration = options(directory, address, key)
+                + "zone \"" + zone + "\" {\n"
+                + "  type primary; file \"zone.db\";\n"
+                + "  update-policy { grant \"" + key.name() + "\" zonesub ANY; };\n"
+                + "  allow-transfer { key \"" + key.name() + "\"; };\n"
+                + (secondaries.isEmpty() ? "  notify no;\n" : "  notify explicit; also-notify { " + notifyList + "};\n")
+                + "};\n";
+        // A short negative TTL: a name that didn't exist a moment ago must not stay unknown to resolvers.
+        String zoneFile =
+                "$TTL 1\n" + "@ SOA ns1 hostmaster 1 60 5 86400 1\n" + "@ NS ns1\n" + "ns1 A " + address.host() + "\n";
+        return new BindServer(directory, address, zone, host, configuration, zoneFile);
+    }
+
+    /** Creates a secondary server that fetches the zone from any of the given primaries. */
+    public static BindServer secondary(
+            Path directory, HostPort address, String zone, ZoneKey key, List<HostPort> primaries, Host host) {
+        StringBuilder sources = new StringBuilder();
+        for (HostPort primary : primaries) {
+            sources.append(primary.host()).append(" port ").append(primary.port());
+            sources.append(" key \"").append(key.name()).append("\"; ");
+        }
+        String configuration = options(directory, address, key)
+                + "zone \"" + zone + "\" {\n"
+                + "  type secondary; file \"zone.db\";\n"
+                + "  primaries { " + sources + "};\n"
+                + "  allow-notify { 127.0.0.0/8; };\n"
+                + "  allow-transfer { key \"" + key.name() + "\"; };\n"
+                + "  notify no;\n"
+                + "};\n";
+        return new BindServer(directory, address, zone, host, configuration, "");
+    }
+
+    private static String options(Path directory, HostPort address, ZoneKey key) {
+        return key.asBindText()
+                + "options {\n"
+                + "  directory \"" + directory.toAbsolutePath() + "\";\n"
+                + "  listen-on port " + address.port() + " { " + address.host() + "; };\n"
+                + "  listen-on-v6 { none; };\n"
+                + "  pid-file \"named.pid\"; session-keyfile \"session.key\"; lock-file none;\n"
+                + "  recursion no; dnssec-validation no; notify-delay 0;\n"
+                + "  notify-rate 1000; startup-notify-rate 1000; serial-query-rate 1000;\n"
+                + "  allow-query { any; };\n"
+                + "};\n"
+                + "controls { };\n";
+    }
+
+    /** The address at which the server answers. */
+    public HostPort address() {
+        return address;
+    }
+
+    /** The server's zone, without the last dot. */
+    public String zone() {
+        return zone;
+    }
+
+    /** The pid of the server process. */
+    public long pid() {
+        return process.pid();
+    }
+
+    /** The server's log file. */
+    public Path log() {
+        return directory.resolve("named.log");
+    }
+
+    /** Starts the server. The zone and the journal of earlier runs are kept. */
+    public void start() throws IOException {
+        Files.createDirectories(directory);
+        Files.writeString(directory.resolve("named.conf"), configuration, StandardCharsets.UTF_8);
+        if (!zoneFile.isEmpty() && !Files.exists(directory.resolve("zone.db"))) {
+            Files.writeString(directory.resolve("zone.db"), zoneFile, StandardCharsets.UTF_8);
+        }
+        configureAddress();
+        process.start();
+    }
+
+    /**
+     * Adds the server's address to the loopback interface if necessary. BIND asks the kernel for the addresses, and the kernel lists
+     * only 127.0.0.1 of that network.
+     */
+    private void configureAddress() throws IOException {
+        if (!host.ownsLoopback()
+                || !address.host().startsWith("127.")
+                || address.host().equals("127.0.0.1")) {
+            return;
+        }
+        String ip = ServerBinaries.onPath("ip").toString();
+        String addresses = Shell.run(List.of(ip, "-o", "-4", "addr", "show", "dev", "lo"), "");
+        if (!addresses.contains(" " + address.host() + "/")) {
+            Shell.run(List.of(ip, "addr", "add", address.host() + "/32", "dev", "lo"), "");
+            addressAdded = true;
+        }
+    }
+
+    /** Waits until the server serves the zone. Throws with the end of its log when the limit passes. */
+    public void awaitReady(Duration timeout) throws IOException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        while (true) {
+            try {
+                if (lookUpOnce("ns1." + zone).isPresent()) {
+                    return;
+                }
+            } catch (IOException e) {
+                if (System.nanoTime() - deadline > 0 || !process.isAlive()) {
+                    throw new IOException(
+                            "named at " + address + " doesn't serve " + zone + ". Its log ends with:\n"
+                                    + process.logTail(),
+                            e);
+                }
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException(
+                        "named at " + address + " has no ns1." + zone + " after " + timeout.toMillis() + " ms");
+            }
+            try {
+                Thread.sleep(5);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IOException("interrupted while waiting for named at " + address, e);
+            }
+        }
+    }
+
+    /** The address that this very server gives for a name; empty when it has none. Asks again while no answer comes. */
+    public Optional<String> lookUp(String name) throws IOException {
+        long deadline = System.nanoTime() + LOOKUP_TIMEOUT.toNanos();
+        while (true) {
+            try {
+                return lookUpOnce(name);
+            } catch (IOException e) {
+                if (System.nanoTime() - deadline > 0) {
+                    throw e;
+                }
+                LockSupport.parkNanos(5_000_000);
+            }
+        }
+    }
+
+    /** Looks up a name's address with a single query, which a busy machine may leave unanswered. */
+    private Optional<String> lookUpOnce(String name) throws IOException {
+        try {
+            return host.call(() -> {
+                try (DnsPrimaryResolver resolver =
+                        new DnsPrimaryResolver(address, Name.fromString(name, Name.root), RESPONSE_TIMEOUT)) {
+                    return resolver.resolve();
+                }
+            });
+        } catch (IOException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IOException("can't ask named at " + address + " for " + name, e);
+        }
+    }
+
+    /** Sends SIGSTOP and returns when every thread stands still. */
+    public void freeze() {
+        process.freeze();
+    }
+
+    /** Sends SIGCONT. */
+    public void thaw() {
+        process.thaw();
+    }
+
+    /** Sends SIGKILL and returns at once. */
+    public void kill9() {
+        process.kill9();
+    }
+
+    /** Kills the server, waits for its end and removes the address that was added for it. */
+    @Override
+    public void close() throws IOException {
+        process.close();
+        if (addressAdded) {
+            addressAdded = false;
+            Shell.run(
+                    List.of(ServerBinaries.onPath("ip").toString(), "addr", "del", address.host() + "/32", "dev", "lo"),
+                    "");
+        }
+    }
+}

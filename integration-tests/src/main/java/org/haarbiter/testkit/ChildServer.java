@@ -1,0 +1,199 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+
+/** The base of all kinds of database server: a child process with a directory of its own. */
+abstract class ChildServer implements DatabaseServer {
+
+    private static final int MAX_SOCKET_PATH = 107;
+
+    private final ServerSpec spec;
+    private final ChildProcess process;
+
+    /**
+     * Creates a server that isn't started yet.
+     *
+     * @param command the command that starts the server with the file that {@link #configuration(ServerSpec)} names
+     * @param restartCode the exit code after which the server is started again; 0 for never
+     */
+    ChildServer(ServerSpec spec, List<String> command, int restartCode) {
+        this.spec = spec;
+        this.process = new ChildProcess(
+                spec.name(),
+                spec.host(),
+                command,
+                spec.directory().resolve("output.log"),
+                new ChildProcess.Supervision(restartCode, startRequestFile(spec)));
+        if (socket().toString().length() > MAX_SOCKET_PATH) {
+            throw new IllegalArgumentException("work directory of " + spec.name() + ": " + spec.workDir()
+                    + " is too long for a Unix socket in it (must leave the path below " + MAX_SOCKET_PATH
+                    + " characters)");
+        }
+    }
+
+    static Path configuration(ServerSpec spec) {
+        return spec.directory().resolve("server.cnf").toAbsolutePath();
+    }
+
+    static Path startRequestFile(ServerSpec spec) {
+        return spec.directory().resolve("start-requested").toAbsolutePath();
+    }
+
+    /** The whole configuration file. */
+    abstract String configuration();
+
+    /** Makes the data directory. */
+    abstract void createDataDir() throws IOException;
+
+    /**
+     * Probes the server as root.
+     *
+     * @return the reason why the server doesn't answer yet; null if it answers
+     * @throws IOException if the server will never answer
+     */
+    abstract @Nullable Exception checkReady() throws IOException;
+
+    ServerSpec spec() {
+        return spec;
+    }
+
+    @Override
+    public String name() {
+        return spec.name();
+    }
+
+    @Override
+    public HostPort address() {
+        return spec.address();
+    }
+
+    @Override
+    public Path socket() {
+        return spec.directory().resolve("sock").toAbsolutePath();
+    }
+
+    @Override
+    public Path dataDir() {
+        return spec.directory().resolve("data").toAbsolutePath();
+    }
+
+    @Override
+    public Path errorLog() {
+        return spec.directory().resolve("error.log").toAbsolutePath();
+    }
+
+    @Override
+    public long pid() {
+        return process.pid();
+    }
+
+    @Override
+    public boolean isAlive() {
+        return process.isAlive();
+    }
+
+    @Override
+    public void start() throws IOException {
+        if (!Files.isDirectory(dataDir())) {
+            Files.createDirectories(spec.directory());
+            createDataDir();
+            Files.writeString(configuration(spec), configuration(), StandardCharsets.UTF_8);
+        }
+        process.start();
+    }
+
+    @Override
+    public void restart() throws IOException {
+        process.kill9();
+        process.awaitExit(Duration.ofSeconds(60));
+        process.start();
+    }
+
+    @Override
+    public void startEmpty() throws IOException {
+        process.kill9();
+        process.awaitExit(Duration.ofSeconds(60));
+        deleteData();
+        start();
+    }
+
+    /** Deletes the data directory, with retries: an agent's disk canary may write its file into the directory meanwhile. */
+    private void deleteData() throws IOException {
+        for (int attempt = 1; Files.exists(dataDir()); attempt++) {
+            try {
+                Shell.run(List.of("rm", "-rf", dataDir().toString()), "");
+            } catch (IOException e) {
+                if (attempt == 10) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    @Override
+    public void kill9() {
+        process.kill9();
+    }
+
+    @Override
+    public void terminate() {
+        process.terminate();
+    }
+
+    @Override
+    public void freeze() {
+        process.freeze();
+    }
+
+    @Override
+    public void thaw() {
+        process.thaw();
+    }
+
+    @Override
+    public void awaitExit(Duration timeout) throws IOException {
+        process.awaitExit(timeout);
+    }
+
+    @Override
+    public void awaitReady(Duration timeout) throws IOException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        while (true) {
+            Exception reason = checkReady();
+            if (reason == null) {
+                return;
+            }
+            boolean exited = !process.isAlive();
+            if (exited || System.nanoTime() - deadline > 0) {
+                throw new IOException(
+                        name() + " at " + address()
+                                + (exited ? " ended" : " doesn't answer after " + timeout.toMillis() + " ms")
+                                + ". Its log ends with:\n" + process.logTail() + ChildProcess.tail(errorLog()),
+                        reason);
+            }
+            try {
+                Thread.sleep(10);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IOException("interrupted while waiting for " + name(), e);
+            }
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        process.close();
+    }
+
+    @Override
+    public String toString() {
+        return name() + " at " + address();
+    }
+}

@@ -1,0 +1,124 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The base of MySQL and MariaDB servers: programs beside the server, and JDBC. */
+abstract class ChildSqlServer extends ChildServer implements SqlServer {
+
+    private static final int ACCESS_DENIED = 1045;
+
+    /** The exit code of a server that wants to be started again, as after CLONE. */
+    private static final int RESTART_EXIT_CODE = 16;
+
+    private static final int IDS_PER_GENERATION = 1_000;
+
+    private final Path program;
+    private int generation;
+
+    ChildSqlServer(ServerSpec spec, Path program) {
+        super(spec, List.of(program.toString(), "--defaults-file=" + configuration(spec)), RESTART_EXIT_CODE);
+        this.program = program;
+    }
+
+    @Override
+    public String stopCommand() {
+        return "kill -TERM $(cat '" + dataDir().resolveSibling("pid") + "')";
+    }
+
+    @Override
+    public String startCommand() {
+        return "touch '" + startRequestFile(spec()) + "'";
+    }
+
+    @Override
+    public Path toolsDir() {
+        return program.toAbsolutePath().resolveSibling("");
+    }
+
+    @Override
+    public int serverId() {
+        return spec().serverId() + generation * IDS_PER_GENERATION;
+    }
+
+    @Override
+    public int adminPort() {
+        return spec().adminPort();
+    }
+
+    @Override
+    public void startEmpty() throws IOException {
+        // With the number of the server before, it would pass over that one's transactions as its own.
+        generation++;
+        super.startEmpty();
+    }
+
+    @Override
+    @Nullable
+    Exception checkReady() throws IOException {
+        try {
+            queryAsRoot("SELECT 1");
+            return null;
+        } catch (SQLException e) {
+            if (e.getErrorCode() == ACCESS_DENIED) {
+                throw new IOException(
+                        name() + " at " + address() + " refuses root's password: another server has this address?", e);
+            }
+            return e;
+        }
+    }
+
+    @Override
+    public String url(TestAccount account) {
+        return Jdbc.url(address(), account, 2_000, 10_000);
+    }
+
+    @Override
+    public Connection connectAsRoot() throws SQLException {
+        try {
+            return spec().host().call(() -> Jdbc.connect(url(TestAccount.ROOT)));
+        } catch (SQLException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new SQLException("can't connect to " + name() + " from its host", e);
+        }
+    }
+
+    @Override
+    public void executeAsRoot(String... statements) throws SQLException {
+        try (Connection connection = connectAsRoot();
+                Statement statement = connection.createStatement()) {
+            for (String sql : statements) {
+                statement.execute(sql);
+            }
+        }
+    }
+
+    @Override
+    public String queryAsRoot(String query) throws SQLException {
+        try (Connection connection = connectAsRoot();
+                Statement statement = connection.createStatement();
+                ResultSet rows = statement.executeQuery(query)) {
+            if (!rows.next()) {
+                return "";
+            }
+            String value = rows.getString(1);
+            return value == null ? "" : value;
+        }
+    }
+
+    /** Calls {@link #executeAsRoot} for callers that don't handle SQL exceptions. */
+    void executeAdmin(String... statements) throws IOException {
+        try {
+            executeAsRoot(statements);
+        } catch (SQLException e) {
+            throw new IOException(this + ": " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,116 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.HistoryChecker.Writer;
+
+/**
+ * The client through which {@link WriteWorkload} and {@link ReadWorkload} speak with servers of one kind. Threads: any. A session belongs
+ * to one thread, but any thread may abort it.
+ */
+public interface DataClient {
+
+    /** A client that writes by JDBC into {@code app.writes}. */
+    static DataClient jdbc() {
+        return new JdbcDataClient();
+    }
+
+    /** A client that writes to a sorted set in Redis. A write counts as acknowledged as soon as the primary says so. */
+    static DataClient redis() {
+        return new RedisDataClient(0, 0);
+    }
+
+    /**
+     * A client that writes to a sorted set in Redis. A write counts as acknowledged when the given number of replicas confirm it. If
+     * they don't confirm it in time, its outcome is unknown.
+     *
+     * @param replicas at least 1
+     * @param waitMillis 1 or more, and less than the limit for an answer
+     */
+    static DataClient redisWithWait(int replicas, int waitMillis) {
+        if (replicas < 1 || waitMillis < 1) {
+            throw new IllegalArgumentException("WAIT " + replicas + " " + waitMillis
+                    + " (both must be at least 1: 0 replicas is no wait, 0 ms is for ever)");
+        }
+        return new RedisDataClient(replicas, waitMillis);
+    }
+
+    /** A client that writes documents to one of the given Elasticsearch clusters. It appends each document to the stream first. */
+    static DataClient elasticsearch(MessageStream stream, List<ElasticsearchCluster> clusters) {
+        return new ElasticsearchDataClient(stream, List.copyOf(clusters));
+    }
+
+    /**
+     * The pause between two attempts, in ms. A shorter pause takes the processor from the servers that the client waits for, since both
+     * are on this machine. A longer pause adds to the outage.
+     */
+    default int retryMillis() {
+        return 5;
+    }
+
+    /** The address that identifies a server's member. For a node of a cluster this is the cluster's address. */
+    default HostPort memberAddress(HostPort server) {
+        return server;
+    }
+
+    /** Logs in to a server as the application. Both timeouts are in milliseconds, at least 1. */
+    Session connect(HostPort server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure;
+
+    /** The numbers from {@code firstId} on that a server holds, asked as root. */
+    Set<Long> storedIds(DatabaseServer server, long firstId) throws IOException;
+
+    /** A summary of all data of a server, queried as root. Two servers with the same data have the same summary. */
+    String summary(DatabaseServer server) throws IOException;
+
+    /** One connection. */
+    interface Session {
+
+        /** Writes a number that was never written before; returns when that is acknowledged. */
+        void write(long id) throws Failure;
+
+        /** The largest written number of each given writer, read in one query; 0 for none. */
+        List<Long> latestIds(List<Writer> writers) throws Failure;
+
+        /** Sends a request that a working server refuses. */
+        void sendInvalidRequest() throws Failure;
+
+        /** Whether the server still answers, within a second or the session's own limit; false when it doesn't. */
+        boolean ping() throws Failure;
+
+        /** Drops the connection without a goodbye, which a frozen server would never answer. */
+        void abort() throws Failure;
+    }
+
+    /** The outcome of an unacknowledged request. */
+    enum Kind {
+        /** The server refused the request and did nothing. The connection can be used again. */
+        REJECTED,
+        /** The server has the write, but may lose it. The connection can be used again. */
+        UNKNOWN,
+        /** The connection is unusable, and the outcome of the request is unknown. */
+        BROKEN
+    }
+
+    /** A request that wasn't acknowledged. */
+    final class Failure extends Exception {
+        private static final long serialVersionUID = 1;
+
+        private final Kind kind;
+
+        Failure(Kind kind, String message, Exception cause) {
+            super(message, cause);
+            this.kind = kind;
+        }
+
+        Failure(Kind kind, String message) {
+            super(message);
+            this.kind = kind;
+        }
+
+        Kind kind() {
+            return kind;
+        }
+    }
+}

@@ -1,0 +1,441 @@
+package org.haarbiter.testkit;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.haarbiter.common.model.HostPort;
+
+/**
+ * A real Elasticsearch cluster. Each start of all its nodes is fenced: no primary shard is taken from disk before
+ * {@value #START_FENCE} is raised. Until then nothing can be written or read.
+ *
+ * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream's consumer writes through another alias of the same index,
+ * {@value #STREAM_ALIAS}. While the clients' alias has no write index, clients are refused and the stream isn't.
+ */
+public final class ElasticsearchCluster implements DatabaseServer {
+
+    /** The setting that keeps primary shards from starting while it is 0. The value in the file counts until somebody sets another. */
+    public static final String START_FENCE = "cluster.routing.allocation.node_initial_primaries_recoveries";
+
+    /** The name by which clients write and read. */
+    public static final String WRITE_ALIAS = "app-writes";
+
+    /** The name by which the stream's consumer writes. */
+    public static final String STREAM_ALIAS = "app-writes.stream";
+
+    private static final String INDEX = "app-writes-1";
+
+    private static final int POLL_MILLIS = 20;
+    private static final int PROBE_TIMEOUT_MILLIS = 2_000;
+
+    private final String name;
+    private final Path directory;
+    private final List<ElasticsearchNode> nodes;
+
+    /** A step on one node. */
+    private interface NodeAction {
+        void apply(ElasticsearchNode node) throws IOException;
+    }
+
+    /**
+     * Creates a cluster on one host that isn't started yet. The first node has the plan's port for HTTP, and the other nodes have the
+     * following ports. Each node's transport port is 100 above its HTTP port.
+     *
+     * @param size the number of nodes, 1 to 99. A cluster of two stands still when it loses its elected master.
+     */
+    public ElasticsearchCluster(ServerSpec spec, int size) {
+        this(spec.name(), spec.directory(), specs(spec, size));
+    }
+
+    /**
+     * Creates a cluster whose nodes may be on hosts of their own.
+     *
+     * @param directory the directory of the cluster as a whole
+     * @param specs the plans of the nodes; their settings are lines of {@code elasticsearch.yml}
+     */
+    public ElasticsearchCluster(String name, Path directory, List<ServerSpec> specs) {
+        this.name = name;
+        this.directory = directory;
+        ServerBinaries.Program program = ServerBinaries.elasticsearch();
+        this.nodes =
+                specs.stream().map(spec -> new ElasticsearchNode(spec, program)).toList();
+    }
+
+    private static List<ServerSpec> specs(ServerSpec spec, int size) {
+        if (size < 1 || size > 99) {
+            throw new IllegalArgumentException(spec.name() + ": " + size + " nodes (must be 1 to 99)");
+        }
+        List<ServerSpec> specs = new ArrayList<>();
+        for (int i = 0; i < size; i++) {
+            specs.add(new ServerSpec(
+                    spec.name() + "-" + (i + 1),
+                    new HostPort(spec.address().host(), spec.address().port() + i),
+                    spec.adminPort(),
+                    spec.serverId(),
+                    spec.directory(),
+                    spec.host(),
+                    spec.settings()));
+        }
+        return specs;
+    }
+
+    /** The cluster's nodes, whether they run or not. */
+    public List<ElasticsearchNode> nodes() {
+        return nodes;
+    }
+
+    @Override
+    public String name() {
+        return name;
+    }
+
+    /** The address at which the first node answers. */
+    @Override
+    public HostPort address() {
+        return firstNode().http();
+    }
+
+    private ElasticsearchNode firstNode() {
+        return nodes.get(0);
+    }
+
+    @Override
+    public Path socket() {
+        throw new UnsupportedOperationException(name + ": Elasticsearch has no Unix socket");
+    }
+
+    /** The directory that holds the directories of the nodes. */
+    @Override
+    public Path dataDir() {
+        return directory.toAbsolutePath();
+    }
+
+    /** The first node's log. */
+    @Override
+    public Path errorLog() {
+        return firstNode().log();
+    }
+
+    @Override
+    public long pid() {
+        return firstNode().pid();
+    }
+
+    /** Whether any node's process exists. */
+    @Override
+    public boolean isAlive() {
+        return nodes.stream().anyMatch(ElasticsearchNode::isAlive);
+    }
+
+    @Override
+    public void start() throws IOException {
+        forAllNodes(node -> {
+            node.configure(name, nodes);
+            node.start();
+        });
+    }
+
+    @Override
+    public void restart() throws IOException {
+        killAndWait();
+        start();
+    }
+
+    @Override
+    public void startEmpty() throws IOException {
+        killAndWait();
+        forAllNodes(ElasticsearchNode::deleteData);
+        start();
+    }
+
+    private void killAndWait() throws IOException {
+        kill9();
+        awaitExit(Duration.ofSeconds(60));
+    }
+
+    @Override
+    public void kill9() {
+        signal(ElasticsearchNode::kill9);
+    }
+
+    @Override
+    public void terminate() {
+        signal(ElasticsearchNode::terminate);
+    }
+
+    @Override
+    public void freeze() {
+        signal(ElasticsearchNode::freeze);
+    }
+
+    @Override
+    public void thaw() {
+        signal(ElasticsearchNode::thaw);
+    }
+
+    private void signal(NodeAction action) {
+        try {
+            forAllNodes(action);
+        } catch (IOException e) {
+            throw new IllegalStateException(name + ": a node can't be signalled", e);
+        }
+    }
+
+    /** Runs a step on all nodes at the same time. A failure is thrown only after the step has ended on all nodes. */
+    private void forAllNodes(NodeAction action) throws IOException {
+        ExecutorService executor = Executors.newFixedThreadPool(nodes.size());
+        try {
+            List<Future<?>> futures = new ArrayList<>();
+            for (ElasticsearchNode node : nodes) {
+                futures.add(executor.submit(() -> {
+                    action.apply(node);
+                    return node;
+                }));
+            }
+            IOException failure = null;
+            for (Future<?> future : futures) {
+                try {
+                    future.get();
+                } catch (ExecutionException e) {
+                    failure = new IOException(name + ": a node fails: " + e.getCause(), e);
+                }
+            }
+            if (failure != null) {
+                throw failure;
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted while waiting for the nodes of " + name, e);
+        } finally {
+            executor.shutdown();
+        }
+    }
+
+    /** Waits until all nodes have joined an elected master, and the status isn't red unless the fence of the start makes it so. */
+    @Override
+    public void awaitReady(Duration timeout) throws IOException {
+        await("ready", timeout, () -> {
+            JsonNode health = health();
+            return health.path("number_of_nodes").asInt() == nodes.size()
+                    && isStateRecovered()
+                    && (!"red".equals(health.path("status").asText()) || hasStartFence());
+        });
+    }
+
+    /** Waits until all shards that there are have all their copies. */
+    public void awaitGreen(Duration timeout) throws IOException {
+        await("green", timeout, () -> "green".equals(health().path("status").asText()));
+    }
+
+    private JsonNode health() throws IOException {
+        return probe("/_cluster/health?timeout=0s&master_timeout=1s");
+    }
+
+    /**
+     * True if the cluster has recovered its state. Until then it knows neither its settings nor its indexes, and refuses requests for
+     * them (its block number 1).
+     */
+    private boolean isStateRecovered() throws IOException {
+        return !probe("/_cluster/state/blocks?filter_path=blocks.global")
+                .path("blocks")
+                .path("global")
+                .has("1");
+    }
+
+    private boolean hasStartFence() throws IOException {
+        JsonNode settings = probe("/_cluster/settings?include_defaults=true&filter_path=*." + START_FENCE);
+        for (String scope : List.of("transient", "persistent", "defaults")) {
+            JsonNode value = settings.at("/" + scope + "/" + START_FENCE.replace('.', '/'));
+            if (!value.isMissingNode()) {
+                return value.asInt() == 0;
+            }
+        }
+        return false;
+    }
+
+    private interface Condition {
+        boolean isMet() throws IOException;
+    }
+
+    private void await(String description, Duration timeout, Condition condition) throws IOException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        Exception reason = null;
+        while (true) {
+            try {
+                if (condition.isMet()) {
+                    return;
+                }
+                reason = null;
+            } catch (IOException e) {
+                reason = e;
+            }
+            boolean exited = nodes.stream().noneMatch(ElasticsearchNode::isAlive);
+            if (exited || System.nanoTime() - deadline > 0) {
+                StringBuilder logs = new StringBuilder();
+                for (ElasticsearchNode node : nodes) {
+                    logs.append(node.isAlive() ? "\n" : "\nended: ")
+                            .append(node)
+                            .append(":\n")
+                            .append(node.logTail());
+                }
+                throw new IOException(
+                        this + (exited ? " ended" : " isn't " + description + " after " + timeout.toMillis() + " ms")
+                                + ". The logs of its nodes end with:" + logs,
+                        reason);
+            }
+            try {
+                Thread.sleep(POLL_MILLIS);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IOException("interrupted while waiting for " + name, e);
+            }
+        }
+    }
+
+    /** The answer to a GET, from the first node that answers within 2 s. */
+    private JsonNode probe(String path) throws IOException {
+        return probe("GET", path, "");
+    }
+
+    private JsonNode probe(String method, String path, String body) throws IOException {
+        IOException lastError = new IOException(this + ": no node runs");
+        for (ElasticsearchNode node : nodes) {
+            if (node.isAlive()) {
+                try {
+                    ElasticsearchNode.Response response = node.request(method, path, body, PROBE_TIMEOUT_MILLIS);
+                    if (response.isSuccess()) {
+                        return response.body();
+                    }
+                    lastError = new IOException(node + ": " + method + " " + path + ": " + response);
+                } catch (IOException e) {
+                    lastError = e;
+                }
+            }
+        }
+        throw lastError;
+    }
+
+    /** The node that is elected master; throws where the nodes that answer know none. */
+    public ElasticsearchNode electedMaster() throws IOException {
+        JsonNode state =
+                probe("/_cluster/state/master_node,nodes?master_timeout=1s&filter_path=master_node,nodes.*.name");
+        String elected = state.path("nodes")
+                .path(state.path("master_node").asText())
+                .path("name")
+                .asText();
+        return nodes.stream()
+                .filter(node -> node.name().equals(elected))
+                .findFirst()
+                .orElseThrow(
+                        () -> new IOException(this + " has elected '" + elected + "' (must be one of " + nodes + ")"));
+    }
+
+    @Override
+    public void awaitExit(Duration timeout) throws IOException {
+        forAllNodes(node -> node.awaitExit(timeout));
+    }
+
+    /** Sends a request to any node that answers. Throws unless the answer is a success. */
+    JsonNode execute(String method, String path, String body) throws IOException {
+        IOException lastError = new IOException(this + ": no node runs");
+        for (ElasticsearchNode node : nodes) {
+            if (node.isAlive()) {
+                try {
+                    return node.execute(method, path, body);
+                } catch (IOException e) {
+                    lastError = e;
+                }
+            }
+        }
+        throw lastError;
+    }
+
+    /** Creates the clients' index, closed to clients, and the index of the checkpoints. Does nothing if they exist. */
+    public void provision() throws IOException {
+        int replicas = nodes.size() - 1;
+        createIndex(INDEX, """
+                {"settings": {"number_of_shards": 2, "number_of_replicas": %d},
+                 "mappings": {"properties": {"n": {"type": "long"}}},
+                 "aliases": {"%s": {"is_write_index": false}, "%s": {}}}
+                """.formatted(Math.min(1, replicas), WRITE_ALIAS, STREAM_ALIAS));
+        createIndex(MessageStream.CHECKPOINTS, """
+                {"settings": {"number_of_shards": 1, "number_of_replicas": %d},
+                 "mappings": {"dynamic": false}}
+                """.formatted(replicas));
+    }
+
+    private void createIndex(String index, String body) throws IOException {
+        if (probe("/_cluster/state/metadata/" + index
+                        + "?filter_path=metadata.indices.*.state&allow_no_indices=true&ignore_unavailable=true")
+                .isEmpty()) {
+            // Fenced, its shards don't start: not waited for.
+            execute("PUT", "/" + index + "?wait_for_active_shards=0", body);
+        }
+    }
+
+    /** Lets primary shards start, and waits until they have. */
+    public void liftStartFence(Duration timeout) throws IOException {
+        execute("PUT", "/_cluster/settings", "{\"transient\": {\"" + START_FENCE + "\": 4}}");
+        await("without the fence of its start", timeout, this::primariesStarted);
+    }
+
+    /** True if all primary shards have started. The cluster's status doesn't tell that: a new index that doesn't run yet is yellow. */
+    private boolean primariesStarted() throws IOException {
+        for (JsonNode shard : probe("/_cat/shards?format=json&h=prirep,state&master_timeout=1s")) {
+            if ("p".equals(shard.path("prirep").asText())
+                    && !"STARTED".equals(shard.path("state").asText())) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Sets whether clients may write. The stream may write either way. */
+    public void setWritable(boolean writable) throws IOException {
+        setWritable(INDEX, WRITE_ALIAS, writable);
+    }
+
+    /** Sets whether clients may write to the given index through the given alias. */
+    public void setWritable(String index, String alias, boolean writable) throws IOException {
+        execute("POST", "/_aliases", """
+                {"actions": [{"add": {"index": "%s", "alias": "%s", "is_write_index": %s}}]}
+                """.formatted(index, alias, writable));
+    }
+
+    @Override
+    public void provisionReplicaOf(DatabaseServer source) throws IOException {
+        // Whom it follows is the stream's matter.
+        provision();
+    }
+
+    @Override
+    public void enableWritesManually() throws IOException {
+        provision();
+        liftStartFence(Duration.ofSeconds(60));
+        setWritable(true);
+    }
+
+    @Override
+    public void replicateManually(DatabaseServer source) throws IOException {
+        provision();
+        liftStartFence(Duration.ofSeconds(60));
+        setWritable(false);
+    }
+
+    @Override
+    public void close() throws IOException {
+        forAllNodes(ElasticsearchNode::close);
+    }
+
+    @Override
+    public String toString() {
+        return name + " at " + address();
+    }
+}

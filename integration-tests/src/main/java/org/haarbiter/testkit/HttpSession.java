@@ -1,0 +1,98 @@
+package org.haarbiter.testkit;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.TextNode;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client of one HTTP server. If one thread at a time uses it, it keeps one connection. It opens another only if the server has
+ * closed that connection. Its sockets are on the host of the thread that created it and sends the requests. Threads: any.
+ */
+final class HttpSession {
+
+    private static final ObjectMapper JSON = new ObjectMapper();
+
+    private final HostPort server;
+    private final HttpClient client;
+    private @Nullable CompletableFuture<HttpResponse<byte[]>> inProgress;
+    private boolean aborted;
+
+    HttpSession(HostPort server, int connectTimeoutMillis) {
+        this.server = server;
+        this.client = HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1)
+                .connectTimeout(Duration.ofMillis(connectTimeoutMillis))
+                .build();
+    }
+
+    /** Sends a request and waits for the whole answer. A connection that doesn't answer in time is given up. */
+    ElasticsearchNode.Response request(String method, String path, String body, int timeoutMillis) throws IOException {
+        HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + server.host() + ":" + server.port() + path))
+                .header(
+                        "Content-Type",
+                        path.contains("_bulk") || path.contains("_msearch")
+                                ? "application/x-ndjson"
+                                : "application/json")
+                .method(
+                        method,
+                        body.isEmpty()
+                                ? HttpRequest.BodyPublishers.noBody()
+                                : HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        CompletableFuture<HttpResponse<byte[]>> future;
+        synchronized (this) {
+            if (aborted) {
+                throw new IOException("the session with " + server + " was given up");
+            }
+            future = client.sendAsync(request, HttpResponse.BodyHandlers.ofByteArray());
+            inProgress = future;
+        }
+        try {
+            HttpResponse<byte[]> response = future.get(timeoutMillis, TimeUnit.MILLISECONDS);
+            return new ElasticsearchNode.Response(response.statusCode(), parse(response.body()));
+        } catch (TimeoutException e) {
+            throw new IOException(
+                    server + " doesn't answer " + method + " " + path + " within " + timeoutMillis + " ms", e);
+        } catch (CancellationException e) {
+            throw new IOException("the session with " + server + " was given up", e);
+        } catch (ExecutionException e) {
+            throw new IOException(server + ": " + e.getCause(), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted while waiting for " + server, e);
+        } finally {
+            // Closes the connection of an exchange that hasn't ended, and does nothing else.
+            future.cancel(true);
+        }
+    }
+
+    private static JsonNode parse(byte[] body) {
+        try {
+            return body.length == 0 ? TextNode.valueOf("") : JSON.readTree(body);
+        } catch (IOException e) {
+            return TextNode.valueOf(new String(body, java.nio.charset.StandardCharsets.UTF_8));
+        }
+    }
+
+    /** Aborts the session. A thread that waits for an answer is told so. */
+    synchronized void abort() {
+        aborted = true;
+        CompletableFuture<HttpResponse<byte[]>> pending = inProgress;
+        if (pending != null) {
+            pending.cancel(true);
+        }
+    }
+}

@@ -1,0 +1,203 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.HistoryChecker.Writer;
+import redis.clients.jedis.AbstractTransaction;
+import redis.clients.jedis.ClientSetInfoConfig;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Protocol;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisDataException;
+import redis.clients.jedis.exceptions.JedisException;
+import redis.clients.jedis.params.ZRangeParams;
+
+/**
+ * A client that writes members of the sorted set {@code app:writes}. Each member is its own score.
+ *
+ * @param replicas the number of replicas whose confirmation a write waits for; 0 for none
+ * @param waitMillis how long a write waits for the confirmations
+ */
+record RedisDataClient(int replicas, int waitMillis) implements DataClient {
+
+    private static final String KEY = "app:writes";
+
+    /** A short pause, since a refusal costs Redis little. With it the server is found open after 28 ms; with a pause of 5 ms, after 31. */
+    @Override
+    public int retryMillis() {
+        return 2;
+    }
+
+    @Override
+    public Session connect(HostPort server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure {
+        if (replicas > 0 && waitMillis >= socketTimeoutMillis) {
+            throw new IllegalArgumentException("WAIT " + replicas + " " + waitMillis
+                    + " (must be shorter than the limit for an answer, " + socketTimeoutMillis + " ms)");
+        }
+        Socket socket = new Socket();
+        try {
+            socket.setTcpNoDelay(true);
+            socket.connect(new InetSocketAddress(server.host(), server.port()), connectTimeoutMillis);
+            socket.setSoTimeout(socketTimeoutMillis);
+            // The socket is ours, so that it can be given up from another thread while Jedis waits on it.
+            return new RedisSession(
+                    socket,
+                    new Jedis(
+                            () -> socket,
+                            DefaultJedisClientConfig.builder()
+                                    .user(TestAccount.APPLICATION.user())
+                                    .password(TestAccount.APPLICATION.password())
+                                    .autoNegotiateProtocol(false)
+                                    .clientSetInfoConfig(ClientSetInfoConfig.DISABLED)
+                                    .socketTimeoutMillis(socketTimeoutMillis)
+                                    .build()));
+        } catch (IOException | JedisException e) {
+            close(socket, e);
+            throw connectionFailure(e);
+        }
+    }
+
+    private static void close(Socket socket, Exception reason) {
+        try {
+            socket.close();
+        } catch (IOException e) {
+            reason.addSuppressed(e);
+        }
+    }
+
+    @Override
+    public Set<Long> storedIds(DatabaseServer server, long firstId) throws IOException {
+        if (!(server instanceof RedisServer redis)) {
+            throw new IllegalArgumentException(server.name() + " isn't a Redis server: its keys can't be read");
+        }
+        Set<Long> ids = new HashSet<>();
+        try (Jedis root = redis.connect(TestAccount.ROOT)) {
+            for (String number :
+                    root.zrange(KEY, ZRangeParams.zrangeByScoreParams((double) firstId, Double.POSITIVE_INFINITY))) {
+                ids.add(Long.parseLong(number));
+            }
+            return ids;
+        } catch (JedisException e) {
+            throw new IOException("can't read the keys of " + server.name() + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public String summary(DatabaseServer server) throws IOException {
+        Set<Long> ids = storedIds(server, 0);
+        return ids.size() + " numbers, sum " + ids.stream().reduce(0L, (a, b) -> a ^ b);
+    }
+
+    private static Failure connectionFailure(Exception e) {
+        return new Failure(Kind.BROKEN, firstLine(e), e);
+    }
+
+    private static String firstLine(Exception e) {
+        String message = e.getMessage();
+        return message == null ? e.toString() : message.lines().findFirst().orElse("");
+    }
+
+    private final class RedisSession implements Session {
+        private final Socket socket;
+        private final Jedis jedis;
+
+        private RedisSession(Socket socket, Jedis jedis) {
+            this.socket = socket;
+            this.jedis = jedis;
+        }
+
+        @Override
+        public void write(long id) throws Failure {
+            try {
+                jedis.zadd(KEY, (double) id, Long.toString(id));
+            } catch (JedisDataException e) {
+                // READONLY, NOREPLICAS, LOADING, MASTERDOWN and their like: nothing was written.
+                throw new Failure(Kind.REJECTED, firstLine(e), e);
+            } catch (JedisException e) {
+                throw connectionFailure(e);
+            }
+            if (replicas > 0) {
+                awaitReplicas();
+            }
+        }
+
+        @Override
+        public List<Long> latestIds(List<Writer> writers) throws Failure {
+            try (AbstractTransaction transaction = jedis.multi()) {
+                for (Writer writer : writers) {
+                    transaction.zrange(
+                            KEY,
+                            ZRangeParams.zrangeByScoreParams(writer.end() - 1.0, (double) writer.first())
+                                    .rev()
+                                    .limit(0, 1));
+                }
+                List<Long> latestIds = new ArrayList<>();
+                for (Object found : transaction.exec()) {
+                    if (found instanceof JedisDataException error) {
+                        throw error;
+                    }
+                    List<?> ids = (List<?>) found;
+                    latestIds.add(ids.isEmpty() ? 0 : Long.parseLong(String.valueOf(ids.get(0))));
+                }
+                return latestIds;
+            } catch (JedisDataException e) {
+                throw new Failure(Kind.REJECTED, firstLine(e), e);
+            } catch (JedisException e) {
+                throw connectionFailure(e);
+            }
+        }
+
+        private void awaitReplicas() throws Failure {
+            long acks;
+            try {
+                acks = jedis.waitReplicas(replicas, waitMillis);
+            } catch (JedisDataException e) {
+                // Such as UNBLOCKED: it was fenced meanwhile. The write before stands, here.
+                throw new Failure(Kind.UNKNOWN, "WAIT: " + firstLine(e), e);
+            } catch (JedisException e) {
+                throw connectionFailure(e);
+            }
+            if (acks < replicas) {
+                throw new Failure(Kind.UNKNOWN, "WAIT " + replicas + " " + waitMillis + ": only " + acks + " have it");
+            }
+        }
+
+        @Override
+        public void sendInvalidRequest() throws Failure {
+            try {
+                jedis.sendCommand(Protocol.Command.ZADD, KEY);
+            } catch (JedisDataException e) {
+                throw new Failure(Kind.REJECTED, firstLine(e), e);
+            } catch (JedisException e) {
+                throw connectionFailure(e);
+            }
+        }
+
+        @Override
+        public boolean ping() throws Failure {
+            try {
+                return "PONG".equals(jedis.ping());
+            } catch (JedisConnectionException e) {
+                throw connectionFailure(e);
+            } catch (JedisException e) {
+                throw new Failure(Kind.REJECTED, firstLine(e), e);
+            }
+        }
+
+        @Override
+        public void abort() throws Failure {
+            try {
+                socket.close();
+            } catch (IOException e) {
+                throw connectionFailure(e);
+            }
+        }
+    }
+}

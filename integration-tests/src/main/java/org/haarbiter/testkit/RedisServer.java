@@ -1,0 +1,196 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisException;
+
+/**
+ * Redis 7.0 or newer, or Valkey. The server starts as a replica of nobody each time, and keeps nothing on disk unless the plan's
+ * settings say so. Every action needs an account.
+ */
+public final class RedisServer extends ChildServer {
+
+    /** The rights of the agent's account, as {@code docs/getting-started.md} lists them. */
+    public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
+            + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
+            + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list";
+
+    /** The configuration line of the default user. Nobody can log in as that user, but Redis reads its append-only file as that user. */
+    public static final String DEFAULT_USER_ACL = "user default off ~* &* +@all";
+
+    private static final int CONNECT_TIMEOUT_MILLIS = 2_000;
+    private static final int RESPONSE_TIMEOUT_MILLIS = 10_000;
+
+    /** A server that isn't started yet; throws when there is no Redis on this machine. */
+    public RedisServer(ServerSpec spec) {
+        this(spec, ServerBinaries.redis());
+    }
+
+    /** Creates a server that isn't started yet, and that runs the given program. */
+    public RedisServer(ServerSpec spec, ServerBinaries.Program program) {
+        super(spec, List.of(program.path().toString(), configuration(spec).toString()), 0);
+    }
+
+    @Override
+    String configuration() {
+        StringBuilder text = new StringBuilder("""
+                daemonize no
+                protected-mode no
+                replicaof 127.0.0.1 1
+                repl-diskless-sync-delay 0
+                repl-ping-replica-period 1
+                repl-timeout 5
+                repl-backlog-size 64mb
+                repl-backlog-ttl 0
+                min-replicas-max-lag 2
+                save ""
+                appendonly no
+                """);
+        text.append("bind ").append(address().host()).append('\n');
+        text.append("port ").append(address().port()).append('\n');
+        // Servers of one machine would all tell their primary, and so Sentinels, of the address from which they come.
+        text.append("replica-announce-ip ").append(address().host()).append('\n');
+        text.append("unixsocket ").append(socket()).append('\n');
+        text.append("dir ").append(dataDir()).append('\n');
+        text.append("logfile ").append(errorLog()).append('\n');
+        text.append("masteruser ").append(TestAccount.REPLICATION.user()).append('\n');
+        text.append("masterauth ").append(TestAccount.REPLICATION.password()).append('\n');
+        text.append(DEFAULT_USER_ACL).append('\n');
+        appendUser(text, TestAccount.ROOT, "~* &* +@all");
+        appendUser(text, TestAccount.AGENT, AGENT_ACL);
+        appendUser(text, TestAccount.REPLICATION, "nocommands resetkeys resetchannels +psync +replconf +ping");
+        appendUser(text, TestAccount.APPLICATION, "~* &* +@all -@admin -@dangerous");
+        for (String line : spec().settings()) {
+            text.append(line).append('\n');
+        }
+        return text.toString();
+    }
+
+    private static void appendUser(StringBuilder text, TestAccount account, String acl) {
+        text.append("user ").append(account.user()).append(" on >").append(account.password());
+        text.append(' ').append(acl).append('\n');
+    }
+
+    @Override
+    void createDataDir() throws IOException {
+        Files.createDirectories(dataDir());
+    }
+
+    @Override
+    @Nullable
+    Exception checkReady() throws IOException {
+        try (Jedis root = connect(TestAccount.ROOT)) {
+            root.dbSize();
+            return null;
+        } catch (JedisException e) {
+            if (String.valueOf(e.getMessage()).contains("WRONGPASS")) {
+                throw new IOException(
+                        name() + " at " + address() + " refuses root's password: another server has this address?", e);
+            }
+            return e;
+        }
+    }
+
+    /** A new connection of this account, from the server's own host. */
+    public Jedis connect(TestAccount account) {
+        return connect(account, RESPONSE_TIMEOUT_MILLIS);
+    }
+
+    /** Opens a new connection of this account, with the given limit on each answer. */
+    public Jedis connect(TestAccount account, int timeoutMillis) {
+        try {
+            return spec().host().call(() -> {
+                Jedis jedis = new Jedis(
+                        new HostAndPort(address().host(), address().port()),
+                        DefaultJedisClientConfig.builder()
+                                .user(account.user())
+                                .password(account.password())
+                                .autoNegotiateProtocol(false)
+                                .connectionTimeoutMillis(CONNECT_TIMEOUT_MILLIS)
+                                .socketTimeoutMillis(timeoutMillis)
+                                .build());
+                try {
+                    jedis.connect();
+                    return jedis;
+                } catch (JedisException e) {
+                    jedis.close();
+                    throw e;
+                }
+            });
+        } catch (RuntimeException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IllegalStateException("can't connect to " + name() + " from its host", e);
+        }
+    }
+
+    /** Adds a line to the configuration file, which counts from the next start. */
+    public void addSetting(String line) throws IOException {
+        Files.writeString(configuration(spec()), line + "\n", StandardOpenOption.APPEND);
+    }
+
+    /** Replaces a line of the configuration file, which counts from the next start. */
+    public void changeSetting(String line, String replacement) throws IOException {
+        String before = Files.readString(configuration(spec()));
+        if (!before.contains(line + "\n")) {
+            throw new IllegalArgumentException(name() + " has no line '" + line + "' in its configuration file");
+        }
+        Files.writeString(configuration(spec()), before.replace(line + "\n", replacement + "\n"));
+    }
+
+    /** Starts the server for the first time, with a snapshot as its data. */
+    public void startFrom(Path snapshot) throws IOException {
+        Files.createDirectories(dataDir());
+        Files.copy(snapshot, dataDir().resolve("dump.rdb"));
+        Files.writeString(configuration(spec()), configuration());
+        start();
+    }
+
+    /** The current value of a setting, as root sees it. */
+    public String configGet(String name) {
+        try (Jedis root = connect(TestAccount.ROOT)) {
+            String value = root.configGet(name).get(name);
+            if (value == null) {
+                throw new IllegalArgumentException(name() + " has no setting '" + name + "'");
+            }
+            return value;
+        }
+    }
+
+    /** Changes a setting, as root. */
+    public void configSet(String name, String value) {
+        try (Jedis root = connect(TestAccount.ROOT)) {
+            root.configSet(name, value);
+        }
+    }
+
+    @Override
+    public void provisionReplicaOf(DatabaseServer source) {
+        // Following begins with the telling: left to whoever has it replicate.
+    }
+
+    @Override
+    public void enableWritesManually() throws IOException {
+        replicaOf("NO", "ONE");
+    }
+
+    @Override
+    public void replicateManually(DatabaseServer source) throws IOException {
+        replicaOf(source.address().host(), Integer.toString(source.address().port()));
+    }
+
+    private void replicaOf(String host, String port) throws IOException {
+        try (Jedis root = connect(TestAccount.ROOT)) {
+            root.sendCommand(redis.clients.jedis.Protocol.Command.REPLICAOF, host, port);
+        } catch (JedisException e) {
+            throw new IOException(this + ": REPLICAOF " + host + " " + port + ": " + e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,138 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.function.Function;
+import org.haarbiter.common.model.HostPort;
+
+/**
+ * The servers of one group, as a DBA leaves them for the arbiter to adopt. All are fenced. The first has no source, and the others
+ * are told to follow it, but replication isn't started.
+ */
+public final class ReplicatedGroup<S extends DatabaseServer> implements AutoCloseable {
+
+    private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
+
+    private final List<S> servers;
+
+    private ReplicatedGroup(List<S> servers) {
+        this.servers = List.copyOf(servers);
+    }
+
+    /** MySQL servers at these addresses, named {@code mysql-1} and so on, started side by side. */
+    public static ReplicatedGroup<SqlServer> mysql(Path workDir, List<HostPort> addresses) throws IOException {
+        return start(specs("mysql", workDir, addresses), MysqlServer::new);
+    }
+
+    /** MariaDB servers at these addresses, named {@code mariadb-1} and so on, started side by side. */
+    public static ReplicatedGroup<SqlServer> mariadb(Path workDir, List<HostPort> addresses) throws IOException {
+        return start(specs("mariadb", workDir, addresses), MariadbServer::new);
+    }
+
+    /** Redis servers at these addresses, named {@code redis-1} and so on, started side by side. */
+    public static ReplicatedGroup<RedisServer> redis(
+            Path workDir, List<HostPort> addresses, ServerBinaries.Program program) throws IOException {
+        return start(specs("redis", workDir, addresses), spec -> new RedisServer(spec, program));
+    }
+
+    /** Starts servers by their plans; the others follow the first server. If one server doesn't start, all are closed again. */
+    public static <S extends DatabaseServer> ReplicatedGroup<S> start(
+            List<ServerSpec> specs, Function<ServerSpec, S> factory) throws IOException {
+        List<S> servers = new ArrayList<>();
+        for (ServerSpec spec : specs) {
+            servers.add(factory.apply(spec));
+        }
+        ReplicatedGroup<S> group = new ReplicatedGroup<>(servers);
+        try {
+            group.startAll();
+        } catch (IOException | RuntimeException e) {
+            group.close();
+            throw e;
+        }
+        return group;
+    }
+
+    private static List<ServerSpec> specs(String kind, Path workDir, List<HostPort> addresses) {
+        List<ServerSpec> specs = new ArrayList<>();
+        for (int i = 0; i < addresses.size(); i++) {
+            specs.add(ServerSpec.of(kind + "-" + (i + 1), addresses.get(i), i + 1, workDir));
+        }
+        return specs;
+    }
+
+    private void startAll() throws IOException {
+        ExecutorService executor = Executors.newFixedThreadPool(servers.size());
+        try {
+            List<Future<?>> futures = new ArrayList<>();
+            for (S server : servers) {
+                futures.add(executor.submit(() -> {
+                    server.start();
+                    server.awaitReady(START_TIMEOUT);
+                    if (server != primary()) {
+                        server.provisionReplicaOf(primary());
+                    }
+                    return server;
+                }));
+            }
+            for (Future<?> future : futures) {
+                future.get();
+            }
+        } catch (ExecutionException e) {
+            throw new IOException("a server of the group didn't start", e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted while the group was starting", e);
+        } finally {
+            executor.shutdown();
+        }
+    }
+
+    /** All servers, in the order of their addresses. */
+    public List<S> servers() {
+        return servers;
+    }
+
+    /** The server with that address. */
+    public S serverAt(HostPort address) {
+        for (S server : servers) {
+            if (server.address().equals(address)) {
+                return server;
+            }
+        }
+        throw new IllegalArgumentException("no server at " + address + " (must be one of " + servers + ")");
+    }
+
+    /** The first server: the one that the others were told to follow. */
+    public S primary() {
+        return servers.get(0);
+    }
+
+    /** Opens the first server and starts replication on the others, by hand: for tests that need no arbiter. */
+    public void enableWritesManually() throws IOException {
+        // In this order: a MySQL source in offline mode refuses its replicas too, and they retry only after a second.
+        primary().enableWritesManually();
+        for (S server : servers) {
+            if (server != primary()) {
+                server.replicateManually(primary());
+            }
+        }
+    }
+
+    /** Kills all servers and waits for their ends. */
+    @Override
+    public void close() throws IOException {
+        for (S server : servers) {
+            server.kill9();
+        }
+        for (S server : servers) {
+            server.close();
+        }
+    }
+}

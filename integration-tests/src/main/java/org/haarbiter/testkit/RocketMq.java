@@ -1,0 +1,212 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.common.model.HostPort;
+
+/**
+ * RocketMQ as an operator would run it for one topic: a name server with a controller inside, and two brokers. The controller makes
+ * one broker the master. A message is acknowledged once both brokers have it. Everything runs on one host, for clients on that host.
+ * Threads: any.
+ */
+public final class RocketMq implements AutoCloseable {
+    private static final String ADDRESS = "127.0.0.1";
+    private static final int NAME_SERVER_PORT = 19_876;
+    private static final int CONTROLLER_PORT = 19_878;
+    private static final int FIRST_BROKER_PORT = 19_911;
+    private static final int PORTS_PER_BROKER = 20;
+    private static final int BROKERS = 2;
+    private static final Pattern MASTER = Pattern.compile("#MasterAddr\\s+[\\d.]+:(\\d+)");
+    private static final Duration TIMEOUT = Duration.ofMinutes(5);
+
+    private final Path workDir;
+    private final Host host;
+    private final Path libraries;
+    private final ChildProcess nameServerProcess;
+    private final List<ChildProcess> brokers = new ArrayList<>();
+
+    /** Prepares RocketMQ without starting anything. All files go into the given directory. */
+    public RocketMq(Path workDir, Host host) throws IOException {
+        this.workDir = Files.createDirectories(workDir);
+        this.host = host;
+        this.libraries = ServerBinaries.rocketMq();
+        Files.writeString(workDir.resolve("names.conf"), """
+                listenPort=%d
+                enableControllerInNamesrv=true
+                controllerDLegerGroup=controllers
+                controllerDLegerPeers=n0-%s:%d
+                controllerDLegerSelfId=n0
+                controllerStorePath=%s
+                scanNotActiveBrokerInterval=500
+                enableElectUncleanMaster=false
+                """.formatted(
+                        NAME_SERVER_PORT, ADDRESS, CONTROLLER_PORT, workDir.resolve("controller")));
+        this.nameServerProcess = process(
+                "names", 96, 64, "org.apache.rocketmq.namesrv.NamesrvStartup", "-c", workDir.resolve("names.conf"));
+        for (int i = 1; i <= BROKERS; i++) {
+            Path store = workDir.resolve("broker-" + i);
+            int port = FIRST_BROKER_PORT + PORTS_PER_BROKER * (i - 1);
+            Files.writeString(workDir.resolve("broker-" + i + ".conf"), """
+                    brokerClusterName=lab
+                    brokerName=broker-a
+                    brokerId=-1
+                    namesrvAddr=%s:%d
+                    enableControllerMode=true
+                    controllerAddr=%s:%d
+                    brokerIP1=%s
+                    brokerIP2=%s
+                    listenPort=%d
+                    haListenPort=%d
+                    storePathRootDir=%s
+                    storePathCommitLog=%s/commitlog
+                    storePathEpochFile=%s/epoch
+                    storePathBrokerIdentity=%s/identity
+                    allAckInSyncStateSet=true
+                    brokerHeartbeatInterval=300
+                    controllerHeartBeatTimeoutMills=2000
+                    syncBrokerMetadataPeriod=1000
+                    syncControllerMetadataPeriod=1000
+                    mappedFileSizeCommitLog=67108864
+                    mappedFileSizeConsumeQueue=600000
+                    maxIndexNum=20000
+                    maxHashSlotNum=5000
+                    timerWheelEnable=false
+                    diskMaxUsedSpaceRatio=95
+                    """.formatted(
+                            ADDRESS,
+                            NAME_SERVER_PORT,
+                            ADDRESS,
+                            CONTROLLER_PORT,
+                            ADDRESS,
+                            ADDRESS,
+                            port,
+                            port + 5,
+                            store,
+                            store,
+                            store,
+                            store));
+            brokers.add(process(
+                    "broker-" + i,
+                    192,
+                    192,
+                    "org.apache.rocketmq.broker.BrokerStartup",
+                    "-c",
+                    workDir.resolve("broker-" + i + ".conf")));
+        }
+    }
+
+    private List<String> javaCommand(int heapMegabytes, int directMegabytes, String main, Object... arguments) {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xmx" + heapMegabytes + "m",
+                "-XX:MaxDirectMemorySize=" + directMegabytes + "m",
+                "--add-opens=java.base/java.lang=ALL-UNNAMED",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                // Only the start is quicker for it.
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:-BytecodeVerificationRemote",
+                "-Duser.home=" + workDir,
+                "-Drocketmq.home.dir=" + workDir,
+                "-cp",
+                libraries + "/*",
+                main));
+        for (Object argument : arguments) {
+            command.add(argument.toString());
+        }
+        return command;
+    }
+
+    private ChildProcess process(String name, int heap, int direct, String main, Object... arguments) {
+        return new ChildProcess(
+                "rocketmq-" + name, host, javaCommand(heap, direct, main, arguments), workDir.resolve(name + ".log"));
+    }
+
+    /** Starts the name server and the brokers, and waits until a master takes messages. */
+    public void start() throws IOException {
+        launch();
+        ChildProcess unused = awaitMaster();
+    }
+
+    /** Starts the name server and the brokers without waiting for a master; {@link #awaitMaster} waits for one. */
+    public void launch() throws IOException {
+        nameServerProcess.start();
+        awaitPort(CONTROLLER_PORT);
+        for (ChildProcess broker : brokers) {
+            broker.start();
+        }
+    }
+
+    private void awaitPort(int port) throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (true) {
+            try {
+                boolean unused = host.call(() -> {
+                    try (Socket socket = new Socket()) {
+                        socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 500);
+                        return true;
+                    }
+                });
+                return;
+            } catch (Exception e) {
+                if (System.nanoTime() - deadline > 0) {
+                    throw new IOException("RocketMQ doesn't listen at " + port, e);
+                }
+                LockSupport.parkNanos(100_000_000);
+            }
+        }
+    }
+
+    /** The address at which clients ask for brokers. */
+    public HostPort nameServer() {
+        return new HostPort(ADDRESS, NAME_SERVER_PORT);
+    }
+
+    /** Creates a topic, by the command that docs/elasticsearch.md gives for that. */
+    public void createTopic(String name) throws IOException {
+        String output = admin("updateTopic", "-n", nameServer().toString(), "-c", "lab", "-t", name);
+        if (!output.contains("success")) {
+            throw new IOException("RocketMQ makes no topic " + name + ": " + output);
+        }
+    }
+
+    private String admin(String... arguments) throws IOException {
+        List<String> command = new ArrayList<>(host.commandPrefix());
+        command.addAll(javaCommand(64, 64, "org.apache.rocketmq.tools.command.MQAdminStartup", (Object[]) arguments));
+        return Shell.run(command, "");
+    }
+
+    /** The broker that takes messages; waits until there is one. */
+    public ChildProcess awaitMaster() throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        String output = "";
+        while (System.nanoTime() - deadline < 0) {
+            output = admin("getSyncStateSet", "-a", ADDRESS + ":" + CONTROLLER_PORT, "-b", "broker-a");
+            Matcher master = MASTER.matcher(output);
+            if (master.find()) {
+                return brokers.get((Integer.parseInt(master.group(1)) - FIRST_BROKER_PORT) / PORTS_PER_BROKER);
+            }
+            LockSupport.parkNanos(500_000_000);
+        }
+        throw new IOException(
+                "RocketMQ has no master broker: " + output.substring(Math.max(0, output.length() - 1_000)));
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (ChildProcess broker : brokers) {
+            broker.close();
+        }
+        nameServerProcess.close();
+    }
+}

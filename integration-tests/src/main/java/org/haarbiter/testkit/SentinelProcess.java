@@ -1,0 +1,243 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Supplier;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisException;
+
+/** A real Redis Sentinel: for comparison with the masters, and for migrations from Sentinel. Threads: any. */
+public final class SentinelProcess implements AutoCloseable {
+
+    /** The rights that Sentinel's account needs on the watched servers, as Redis' own documentation lists them. */
+    public static final String SERVER_ACL = "nocommands resetkeys allchannels +multi +slaveof +replicaof +ping +exec"
+            + " +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill";
+
+    private static final int RESPONSE_TIMEOUT_MILLIS = 2_000;
+
+    /**
+     * A group that the Sentinel watches.
+     *
+     * @param name Sentinel's name for the group
+     * @param primary the group's first primary
+     * @param quorum how many Sentinels must find the primary down
+     * @param downAfterMillis silence after which a server counts as down, in ms
+     * @param failoverTimeoutMillis {@code failover-timeout}, in ms
+     * @param parallelSyncs the number of replicas that go over to a new primary at once
+     * @param account the account with which Sentinel logs in at the servers; {@link #SERVER_ACL} suffice
+     */
+    public record MonitoredGroup(
+            String name,
+            HostPort primary,
+            int quorum,
+            int downAfterMillis,
+            int failoverTimeoutMillis,
+            int parallelSyncs,
+            TestAccount account) {
+
+        /** A watched group with a quorum of 2, root's account, a failover timeout of 60 s and one replica at a time. */
+        public static MonitoredGroup of(String name, HostPort primary, int downAfterMillis) {
+            return new MonitoredGroup(name, primary, 2, downAfterMillis, 60_000, 1, TestAccount.ROOT);
+        }
+    }
+
+    private final String name;
+    private final HostPort address;
+    private final Host host;
+    private final Path directory;
+    private final List<MonitoredGroup> groups;
+    private final List<String> settings;
+    private final ChildProcess process;
+
+    /**
+     * Creates a Sentinel that isn't started yet. Throws if there is no Redis on this machine.
+     *
+     * @param name the name for messages and file names; unique in the work directory
+     * @param address the address at which the Sentinel answers; a literal address of its host
+     * @param workDir the work directory. All files go into {@code work/name}, which is created
+     * @param groups the groups that the Sentinel watches from its first start on; later it keeps its own list
+     * @param settings further lines of the configuration, such as {@code requirepass secret}
+     */
+    public SentinelProcess(
+            String name,
+            HostPort address,
+            Host host,
+            Path workDir,
+            List<MonitoredGroup> groups,
+            List<String> settings) {
+        this.name = name;
+        this.address = address;
+        this.host = host;
+        this.directory = workDir.resolve(name).toAbsolutePath();
+        this.groups = List.copyOf(groups);
+        this.settings = List.copyOf(settings);
+        this.process = new ChildProcess(
+                name,
+                host,
+                List.of(ServerBinaries.redis().path().toString(), file().toString(), "--sentinel"),
+                directory.resolve("output.log"));
+    }
+
+    private Path file() {
+        return directory.resolve("sentinel.conf");
+    }
+
+    private String configuration() {
+        StringBuilder text = new StringBuilder("daemonize no\nprotected-mode no\nsentinel resolve-hostnames no\n");
+        text.append("bind ").append(address.host()).append('\n');
+        text.append("port ").append(address.port()).append('\n');
+        text.append("dir ").append(directory).append('\n');
+        // Sentinels of one machine would all tell of the address from which they come.
+        text.append("sentinel announce-ip ").append(address.host()).append('\n');
+        text.append("sentinel announce-port ").append(address.port()).append('\n');
+        for (MonitoredGroup group : groups) {
+            HostPort primary = group.primary();
+            appendSetting(text, "monitor", group, primary.host() + " " + primary.port() + " " + group.quorum());
+            appendSetting(text, "down-after-milliseconds", group, group.downAfterMillis());
+            appendSetting(text, "failover-timeout", group, group.failoverTimeoutMillis());
+            appendSetting(text, "parallel-syncs", group, group.parallelSyncs());
+            appendSetting(text, "auth-user", group, group.account().user());
+            appendSetting(text, "auth-pass", group, group.account().password());
+        }
+        settings.forEach(line -> text.append(line).append('\n'));
+        return text.toString();
+    }
+
+    private static void appendSetting(StringBuilder text, String setting, MonitoredGroup group, Object value) {
+        text.append("sentinel ").append(setting).append(' ').append(group.name());
+        text.append(' ').append(value).append('\n');
+    }
+
+    /** The Sentinel's name, used in messages and for its directory. */
+    public String name() {
+        return name;
+    }
+
+    /** The address at which the Sentinel answers. */
+    public HostPort address() {
+        return address;
+    }
+
+    /** Starts the Sentinel and returns at once. */
+    public void start() throws IOException {
+        if (!Files.exists(file())) {
+            Files.createDirectories(directory);
+            Files.writeString(file(), configuration(), StandardCharsets.UTF_8);
+        }
+        process.start();
+    }
+
+    /** Opens a new connection without a login, from the Sentinel's own host. Each answer may take 2 s. */
+    public Jedis connect() {
+        try {
+            return host.call(() -> new Jedis(
+                    new HostAndPort(address.host(), address.port()),
+                    DefaultJedisClientConfig.builder()
+                            .autoNegotiateProtocol(false)
+                            .connectionTimeoutMillis(RESPONSE_TIMEOUT_MILLIS)
+                            .socketTimeoutMillis(RESPONSE_TIMEOUT_MILLIS)
+                            .build()));
+        } catch (RuntimeException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IllegalStateException("can't connect to " + this + " from its host", e);
+        }
+    }
+
+    /** Waits until the Sentinel answers. Throws with the end of its log if it ends or the limit passes. */
+    public void awaitReady(Duration timeout) throws IOException {
+        await("doesn't answer", timeout, () -> {
+            try (Jedis client = connect()) {
+                return client.sentinelMyId().isEmpty() ? "has no id" : null;
+            }
+        });
+    }
+
+    /**
+     * Waits until the Sentinel finds the group's primary up, and knows the given numbers of replicas and of other Sentinels. All those
+     * replicas must be up.
+     *
+     * @throws IOException when the limit passes; the message says what the Sentinel knows
+     */
+    public void awaitDiscovery(String group, int replicas, int otherSentinels, Duration timeout) throws IOException {
+        await("doesn't know the whole of " + group, timeout, () -> {
+            try (Jedis client = connect()) {
+                var primary = client.sentinelMaster(group);
+                var knownReplicas = client.sentinelReplicas(group);
+                boolean complete = "master".equals(primary.get("flags"))
+                        && knownReplicas.size() == replicas
+                        && knownReplicas.stream()
+                                .allMatch(replica -> "slave".equals(replica.get("flags"))
+                                        && "ok".equals(replica.get("master-link-status")))
+                        && client.sentinelSentinels(group).size() == otherSentinels;
+                return complete ? null : "primary " + primary + ", replicas " + knownReplicas;
+            }
+        });
+    }
+
+    /** Waits until nothing is missing any more. */
+    private void await(String description, Duration timeout, Supplier<@Nullable String> check) throws IOException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        while (true) {
+            String mismatch = null;
+            JedisException error = null;
+            try {
+                mismatch = check.get();
+                if (mismatch == null) {
+                    return;
+                }
+            } catch (JedisException e) {
+                error = e;
+            }
+            boolean exited = !process.isAlive();
+            if (exited || System.nanoTime() - deadline > 0) {
+                throw new IOException(
+                        this
+                                + (exited ? " ended" : " " + description + " after " + timeout.toMillis() + " ms")
+                                + (mismatch == null ? "" : ": " + mismatch) + ". Its log ends with:\n"
+                                + process.logTail(),
+                        error);
+            }
+            try {
+                Thread.sleep(10);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IOException("interrupted while waiting for " + name, e);
+            }
+        }
+    }
+
+    /** Sends SIGKILL and returns at once. */
+    public void kill9() {
+        process.kill9();
+    }
+
+    /** Sends SIGSTOP and returns when every thread stands still. */
+    public void freeze() {
+        process.freeze();
+    }
+
+    /** Sends SIGCONT. */
+    public void thaw() {
+        process.thaw();
+    }
+
+    /** Kills the Sentinel and waits for its end; the directory stays. */
+    @Override
+    public void close() throws IOException {
+        process.close();
+    }
+
+    @Override
+    public String toString() {
+        return "Sentinel " + name + " at " + address;
+    }
+}

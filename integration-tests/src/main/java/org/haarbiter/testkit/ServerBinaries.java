@@ -1,0 +1,278 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the programs of the real servers: a path given in the environment ({@code HA_MYSQLD}, {@code HA_MARIADBD},
+ * {@code HA_REDIS_SERVER}, {@code HA_ELASTICSEARCH}, {@code HA_NAMED}, {@code HA_HAPROXY}), the directory that {@code scripts/install-servers.sh} fills, then {@code PATH}. A server that is
+ * missing or too old is an {@link IllegalStateException} that names the command that brings it.
+ */
+public final class ServerBinaries {
+
+    private static final Pattern VERSION =
+            Pattern.compile("(?:Ver |BIND |server v=|HAProxy version )(\\d+)\\.(\\d+)(\\.\\d+)?");
+
+    private static final Pattern ELASTICSEARCH_JAR =
+            Pattern.compile("^(elasticsearch|opensearch)-((\\d+)\\.\\d+\\.\\d+)\\.jar$");
+    private static final int MIN_ELASTICSEARCH_VERSION = 8;
+    private static final int MIN_OPENSEARCH_VERSION = 2;
+
+    private ServerBinaries() {}
+
+    /**
+     * A server program.
+     *
+     * @param path the executable
+     * @param version the version that the program reports, such as {@code 9.7.4}
+     */
+    public record Program(Path path, String version) {}
+
+    /** The directory for the servers and for the templates of their data directories. */
+    public static Path directory() {
+        String override = System.getenv("HA_SERVERS_DIR");
+        if (override != null && !override.isEmpty()) {
+            return Path.of(override);
+        }
+        return Path.of(System.getProperty("user.home"), ".cache", "ha-arbiter");
+    }
+
+    /** The directory of the Node.js clients; see {@code scripts/install-servers.sh clients}. */
+    public static Path clientModules() {
+        Path modules = directory().resolve("clients").resolve("node_modules");
+        if (!Files.isDirectory(modules)) {
+            throw new IllegalStateException("no " + modules + ". Run scripts/install-servers.sh clients");
+        }
+        return modules;
+    }
+
+    /** MySQL 8.4 or newer. */
+    public static Program mysql() {
+        return find(
+                "mysql",
+                "HA_MYSQLD",
+                "mysqld",
+                "--version",
+                8,
+                4,
+                false,
+                directory().resolve("mysql/bin/mysqld"));
+    }
+
+    /** MariaDB 10.11 or newer. */
+    public static Program mariadb() {
+        return find("mariadb", "HA_MARIADBD", "mariadbd", "--version", 10, 11, true, null);
+    }
+
+    /** Redis 7.0 or newer, or Valkey. */
+    public static Program redis() {
+        return find("redis", "HA_REDIS_SERVER", "redis-server", "--version", 7, 0, false, null);
+    }
+
+    /** Redis 8.0 or newer, besides what {@link #redis} finds. */
+    public static Program newestRedis() {
+        return find(
+                "redis-newest",
+                "HA_NEW_REDIS_SERVER",
+                "redis-server",
+                "--version",
+                8,
+                0,
+                false,
+                directory().resolve("redis-newest/bin/redis-server"));
+    }
+
+    /** Valkey. */
+    public static Program valkey() {
+        return find(
+                "redis-newest",
+                "HA_VALKEY_SERVER",
+                "valkey-server",
+                "--version",
+                7,
+                2,
+                false,
+                directory().resolve("redis-newest/bin/valkey-server"));
+    }
+
+    /** Elasticsearch 8.0 or newer, or OpenSearch 2.0 or newer: its {@code bin/elasticsearch} or {@code bin/opensearch}. */
+    public static Program elasticsearch() {
+        String override = System.getenv("HA_ELASTICSEARCH");
+        Path home = override != null && !override.isEmpty()
+                ? Path.of(override)
+                : directory().resolve("elasticsearch");
+        // Its own jar tells the version; the program would take a second for it.
+        try (DirectoryStream<Path> jars = Files.newDirectoryStream(home.resolve("lib"), "*search-[0-9]*.jar")) {
+            for (Path jar : jars) {
+                Matcher version = ELASTICSEARCH_JAR.matcher(String.valueOf(jar.getFileName()));
+                if (!version.find()) {
+                    continue;
+                }
+                Path program = home.resolve("bin/" + version.group(1)).toAbsolutePath();
+                int minVersion =
+                        version.group(1).equals("opensearch") ? MIN_OPENSEARCH_VERSION : MIN_ELASTICSEARCH_VERSION;
+                if (Files.isExecutable(program) && Integer.parseInt(version.group(3)) >= minVersion) {
+                    return new Program(program, version.group(2));
+                }
+            }
+        } catch (IOException e) {
+            throw noElasticsearch(home, e);
+        }
+        throw noElasticsearch(home, null);
+    }
+
+    private static IllegalStateException noElasticsearch(Path home, @Nullable IOException reason) {
+        return new IllegalStateException(
+                "no usable elasticsearch in " + home
+                        + " (must be a directory with bin/elasticsearch, 8.0 or newer, or bin/opensearch, 2.0 or newer). Run"
+                        + " scripts/install-servers.sh elasticsearch, or set HA_ELASTICSEARCH to such a directory",
+                reason);
+    }
+
+    /** The directory with the jars of RocketMQ's servers. */
+    public static Path rocketMq() {
+        Path libraries = directory().resolve("rocketmq/lib");
+        if (!Files.isDirectory(libraries)) {
+            throw new IllegalStateException("no " + libraries + ". Run scripts/install-servers.sh rocketmq");
+        }
+        return libraries;
+    }
+
+    /** BIND 9. */
+    public static Program bind() {
+        return find("bind", "HA_NAMED", "named", "-v", 9, 0, false, null);
+    }
+
+    /** HAProxy 2.4 or newer. */
+    public static Program haproxy() {
+        return find("haproxy", "HA_HAPROXY", "haproxy", "-v", 2, 4, false, null);
+    }
+
+    /**
+     * Runs a program of the PATH to its end.
+     *
+     * @return the program's output
+     * @throws IOException if the program ended with an error; the message contains the output
+     */
+    public static String run(String program, String... arguments) throws IOException {
+        List<String> command = new ArrayList<>(List.of(onPath(program).toString()));
+        command.addAll(List.of(arguments));
+        return Shell.run(command, "");
+    }
+
+    /** The program of that name on the PATH, also in the directories of system programs. */
+    public static Path onPath(String name) {
+        for (Path candidate : candidates(name)) {
+            if (Files.isExecutable(candidate)) {
+                return candidate;
+            }
+        }
+        throw new IllegalStateException("no '" + name + "' on the PATH. Run scripts/install-servers.sh");
+    }
+
+    /**
+     * The library that gives a program another wall clock when it is preloaded. The path is {@code HA_LIBFAKETIME} if that is set, and
+     * otherwise the path where Debian puts the library.
+     */
+    public static Path faketime() {
+        String override = System.getenv("HA_LIBFAKETIME");
+        if (override != null && !override.isEmpty()) {
+            return Path.of(override);
+        }
+        try (DirectoryStream<Path> libraries = Files.newDirectoryStream(Path.of("/usr/lib"), "*-linux-gnu*")) {
+            for (Path library : libraries) {
+                Path candidate = library.resolve("faketime/libfaketime.so.1");
+                if (Files.isReadable(candidate)) {
+                    return candidate;
+                }
+            }
+        } catch (IOException e) {
+            throw new IllegalStateException("can't look for libfaketime in /usr/lib", e);
+        }
+        throw new IllegalStateException(
+                "no libfaketime.so.1 here. Run scripts/install-servers.sh faketime, or set HA_LIBFAKETIME to its path");
+    }
+
+    private static List<Path> candidates(String name) {
+        String path = Map.copyOf(System.getenv()).getOrDefault("PATH", "") + ":/usr/local/sbin:/usr/sbin:/sbin";
+        List<Path> found = new ArrayList<>();
+        for (String directory : path.split(":", -1)) {
+            if (!directory.isEmpty()) {
+                found.add(Path.of(directory, name));
+            }
+        }
+        return found;
+    }
+
+    private static Program find(
+            String kind,
+            String variable,
+            String name,
+            String versionOption,
+            int major,
+            int minor,
+            boolean mariadb,
+            @Nullable Path installed) {
+        String requirement = kind + " " + major + "." + minor + " or newer";
+        String override = System.getenv(variable);
+        List<Path> candidates = new ArrayList<>();
+        if (override != null && !override.isEmpty()) {
+            candidates.add(Path.of(override));
+        } else {
+            if (installed != null) {
+                candidates.add(installed);
+            }
+            candidates.addAll(candidates(name));
+        }
+        List<String> rejected = new ArrayList<>();
+        for (Path candidate : candidates) {
+            if (!Files.isExecutable(candidate)) {
+                continue;
+            }
+            String output = readVersion(candidate, versionOption);
+            Matcher version = VERSION.matcher(output);
+            boolean isMariadb = output.contains("MariaDB");
+            if (version.find() && isMariadb == mariadb) {
+                int foundMajor = Integer.parseInt(version.group(1));
+                int foundMinor = Integer.parseInt(version.group(2));
+                if (foundMajor > major || (foundMajor == major && foundMinor >= minor)) {
+                    String patch = version.group(3) == null ? "" : version.group(3);
+                    return new Program(candidate, foundMajor + "." + foundMinor + patch);
+                }
+            }
+            rejected.add(candidate + " says '" + output.strip() + "'");
+        }
+        throw new IllegalStateException(
+                "no usable " + kind + " server (must be " + requirement + (rejected.isEmpty() ? "" : "; " + rejected)
+                        + "). Run scripts/install-servers.sh " + kind + ", or set " + variable + " to its path");
+    }
+
+    private static String readVersion(Path program, String option) {
+        try {
+            Process process = new ProcessBuilder(program.toString(), option)
+                    .redirectErrorStream(true)
+                    .start();
+            process.getOutputStream().close();
+            String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            if (!process.waitFor(10, TimeUnit.SECONDS)) {
+                process.destroyForcibly();
+            }
+            return output;
+        } catch (IOException e) {
+            return "can't be run: " + e.getMessage();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted while asking " + program + " for its version", e);
+        }
+    }
+}

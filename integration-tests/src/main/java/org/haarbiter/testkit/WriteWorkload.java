@@ -1,0 +1,687 @@
+package org.haarbiter.testkit;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.TextParseException;
+
+/**
+ * A client that writes all the time, and checks the acknowledgements that it got. Each write inserts one number that was never used
+ * before. The outcome of an unanswered write stays open, so it is never counted as acknowledged.
+ *
+ * <p>Besides the connections that carry the load, scouts look for the first server that takes a write. During silence they repeat
+ * the client's lookup every few milliseconds, and try each returned address at once. They make one attempt at a time for an address,
+ * so a connection that hangs on a dead server hides nothing. With {@link AnyMember} a scout tries each member all the time, so that
+ * two servers that take writes at once are seen.
+ *
+ * <p>Threads: the load has its own; every method may be called from any thread.
+ */
+public final class WriteWorkload implements AutoCloseable {
+
+    private static final Duration LOOKUP_TIMEOUT = Duration.ofMillis(50);
+    private static final int MAX_ATTEMPTS_BEHIND = 10;
+    /** The pause of a scout. Three members that refuse a write every 2 ms would take more of a small machine than the load itself. */
+    private static final int PROBE_PAUSE_MILLIS = 20;
+
+    private static final int WARM_UP_ROUNDS = 20;
+
+    /** The polling interval of a caller that waits. The awaited event itself is timed by the writers. */
+    private static final long POLL_NANOS = 10_000_000L;
+    /** The time after which a load connection retries by itself if no scout has succeeded. */
+    private static final long FALLBACK_RETRY_NANOS = 20_000_000L;
+
+    /** Where a client looks for the primary. */
+    public sealed interface Target permits DnsName, Sentinels, AnyMember {}
+
+    /**
+     * A target that finds the primary by a name, asked of one DNS server at each connect. The client knows nothing else.
+     *
+     * @param dns the server to ask
+     * @param name the name of the writable server
+     * @param port the database's port
+     */
+    public record DnsName(HostPort dns, String name, int port) implements Target {}
+
+    /**
+     * A target that finds the primary by asking Redis Sentinels, or servers that answer like them. The client knows nothing else.
+     *
+     * @param addresses the Sentinels; one is asked as long as it answers, then the next
+     * @param group the Sentinels' name for the group
+     */
+    public record Sentinels(List<HostPort> addresses, String group) implements Target {
+        /** Copies the list. */
+        public Sentinels {
+            addresses = List.copyOf(addresses);
+        }
+    }
+
+    /**
+     * A target that finds the primary by trying every member.
+     *
+     * @param members the members' addresses
+     */
+    public record AnyMember(List<HostPort> members) implements Target {
+        /** Copies the list. */
+        public AnyMember {
+            members = List.copyOf(members);
+        }
+    }
+
+    /**
+     * The client's behaviour.
+     *
+     * @param connections the number of connections that carry the load; 1 to 64
+     * @param writesPerSecond the rate over all connections; 1 to 20 000
+     * @param connectTimeoutMillis at least 1
+     * @param socketTimeoutMillis the time after which a connection without an answer is given up; at least 1
+     * @param firstId the first number written
+     * @param warmServers servers to which one more connection is held open, as an application's readers would do. MySQL's logins are
+     *     quick only for an account that it has seen since its start (1 ms, else 6 ms)
+     * @param host the host on which the client runs
+     * @param client the client that speaks with the servers
+     */
+    public record Config(
+            int connections,
+            int writesPerSecond,
+            int connectTimeoutMillis,
+            int socketTimeoutMillis,
+            long firstId,
+            List<HostPort> warmServers,
+            Host host,
+            DataClient client) {
+
+        /** Checks the ranges. */
+        public Config {
+            checkRange("connections", connections, 1, 64);
+            checkRange("writesPerSecond", writesPerSecond, 1, 20_000);
+            checkRange("connectTimeoutMillis", connectTimeoutMillis, 1, 600_000);
+            checkRange("socketTimeoutMillis", socketTimeoutMillis, 1, 600_000);
+            warmServers = List.copyOf(warmServers);
+        }
+
+        private static void checkRange(String name, int value, int min, int max) {
+            if (value < min || value > max) {
+                throw new IllegalArgumentException(name + ": " + value + " (must be " + min + " to " + max + ")");
+            }
+        }
+
+        /** The default behaviour: JDBC, limits of 500 ms to connect and 1 s to answer, numbers from 1, on this machine. */
+        public static Config of(int connections, int writesPerSecond) {
+            return new Config(connections, writesPerSecond, 500, 1_000, 1, List.of(), Host.local(), DataClient.jdbc());
+        }
+
+        /** A copy with limits of 10 s, so that a failed write says something about the server, and not about a busy machine. */
+        public Config withLongTimeouts() {
+            return new Config(connections, writesPerSecond, 10_000, 10_000, firstId, warmServers, host, client);
+        }
+
+        /** A copy that holds a connection to each of the given servers. */
+        public Config withWarmServers(List<HostPort> servers) {
+            return new Config(
+                    connections,
+                    writesPerSecond,
+                    connectTimeoutMillis,
+                    socketTimeoutMillis,
+                    firstId,
+                    servers,
+                    host,
+                    client);
+        }
+
+        /** A copy with another first number. */
+        public Config withFirstId(long id) {
+            return new Config(
+                    connections,
+                    writesPerSecond,
+                    connectTimeoutMillis,
+                    socketTimeoutMillis,
+                    id,
+                    warmServers,
+                    host,
+                    client);
+        }
+
+        /** A copy that runs on another host. */
+        public Config withHost(Host newHost) {
+            return new Config(
+                    connections,
+                    writesPerSecond,
+                    connectTimeoutMillis,
+                    socketTimeoutMillis,
+                    firstId,
+                    warmServers,
+                    newHost,
+                    client);
+        }
+
+        /** A copy that speaks with the servers through another client. */
+        public Config withClient(DataClient newClient) {
+            return new Config(
+                    connections,
+                    writesPerSecond,
+                    connectTimeoutMillis,
+                    socketTimeoutMillis,
+                    firstId,
+                    warmServers,
+                    host,
+                    newClient);
+        }
+    }
+
+    /** A connection, together with its server's address. */
+    private record Connection(HostPort server, DataClient.Session session, long connectedNanos) {}
+
+    private final Target target;
+    private final Config config;
+    private final AtomicLong nextId;
+    private final ConcurrentLinkedQueue<WriteHistory.Acknowledgement> acks = new ConcurrentLinkedQueue<>();
+    private final Map<String, AtomicLong> failures = new ConcurrentHashMap<>();
+    private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
+    private final Set<HostPort> probing = ConcurrentHashMap.newKeySet();
+    private final ExecutorService executor;
+    private final long probeAfterNanos;
+    private volatile boolean running = true;
+    private volatile boolean warmedUp;
+    private volatile long lastAckedNanos = System.nanoTime();
+    private volatile @Nullable HostPort lastServer;
+
+    private WriteWorkload(Target target, Config config) {
+        this.target = target;
+        this.config = config;
+        this.nextId = new AtomicLong(config.firstId());
+        this.executor = Executors.newCachedThreadPool(config.host().threadFactory("write-load"));
+        // A pause of some writes is ordinary at a low rate; below 10 ms it says nothing on a busy machine.
+        this.probeAfterNanos = Math.max(10_000_000L, 4_000_000_000L / config.writesPerSecond());
+    }
+
+    /** Starts writing; returns at once, also when no server takes a write yet. */
+    public static WriteWorkload start(Target target, Config config) {
+        WriteWorkload workload = new WriteWorkload(target, config);
+        workload.startThreads();
+        return workload;
+    }
+
+    private void startThreads() {
+        loadErrorClasses();
+        spawn(this::warmUp);
+        for (HostPort server : config.warmServers()) {
+            spawn(() -> keepWarm(server));
+        }
+        for (int i = 0; i < config.connections(); i++) {
+            int number = i;
+            spawn(() -> writeLoop(number));
+        }
+        if (target instanceof AnyMember any) {
+            for (HostPort member : any.members()) {
+                spawn(() -> probeMember(member));
+            }
+        } else {
+            spawn(this::probeResolvedPrimary);
+        }
+    }
+
+    /**
+     * Rehearses the work of an outage before one happens. The driver loads its classes for a server's error at the first such error, and
+     * a first connect runs uncompiled. Each takes 20 ms, which would be counted as outage.
+     */
+    private void warmUp() {
+        HostPort server = lastServer;
+        while (running && server == null) {
+            LockSupport.parkNanos(1_000_000L);
+            server = lastServer;
+        }
+        try (Resolver resolver = new Resolver()) {
+            for (int i = 0; i < WARM_UP_ROUNDS && running && server != null; i++) {
+                resolver.current();
+                Connection connection = connect(server);
+                if (connection != null) {
+                    expectRejection(connection);
+                    disconnect(connection);
+                }
+            }
+        } catch (IOException e) {
+            recordFailure("rehearsal", e);
+        } finally {
+            warmedUp = true;
+        }
+    }
+
+    private void expectRejection(Connection connection) {
+        try {
+            connection.session().sendInvalidRequest();
+        } catch (DataClient.Failure e) {
+            recordFailure("rehearsal", e);
+        }
+    }
+
+    private void loadErrorClasses() {
+        try {
+            DataClient.Session session = config.client().connect(new HostPort("127.0.0.1", 1), 1_000, 1_000);
+            recordFailure("warming up", new IOException("connected to a port that should be closed: " + session));
+            session.abort();
+        } catch (DataClient.Failure e) {
+            recordFailure("warming up", e);
+        }
+    }
+
+    private void spawn(Runnable task) {
+        try {
+            executor.execute(task);
+        } catch (RejectedExecutionException e) {
+            if (running) {
+                throw e;
+            }
+        }
+    }
+
+    // ---- the load ----
+
+    private void writeLoop(int number) {
+        long intervalNanos = 1_000_000_000L * config.connections() / config.writesPerSecond();
+        long due = System.nanoTime() + intervalNanos * number / config.connections();
+        Connection connection = null;
+        long brokenNanos = due - intervalNanos;
+        long triedNanos = due - FALLBACK_RETRY_NANOS;
+        try (Resolver resolver = new Resolver()) {
+            while (running) {
+                long wait = due - System.nanoTime();
+                if (wait > 0) {
+                    LockSupport.parkNanos(wait);
+                    continue;
+                }
+                // A load that was stopped for a second doesn't send that second's writes all at once.
+                due = wait < -MAX_ATTEMPTS_BEHIND * intervalNanos ? System.nanoTime() : due + intervalNanos;
+                Outcome outcome = Outcome.BROKEN;
+                if (connection == null && mayRetry(brokenNanos, triedNanos)) {
+                    triedNanos = System.nanoTime();
+                    connection = open(resolver);
+                }
+                if (connection != null) {
+                    outcome = write(connection);
+                }
+                if (outcome == Outcome.ACKNOWLEDGED) {
+                    continue;
+                }
+                if (connection != null
+                        && (outcome == Outcome.BROKEN || !resolver.stillResolvesTo(connection.server()))) {
+                    disconnect(connection);
+                    connection = null;
+                    brokenNanos = System.nanoTime();
+                }
+                due = System.nanoTime() + config.client().retryMillis() * 1_000_000L;
+            }
+        } catch (IOException e) {
+            recordFailure("client", e);
+        } finally {
+            disconnect(connection);
+        }
+    }
+
+    /**
+     * True if a load connection may try again. All load connections break at once, and on few processors their retries would delay the
+     * attempt that counts. So they wait for a scout's success. A client that has a lookup also retries by itself now and then. Without a
+     * lookup only the scouts know where to go.
+     */
+    private boolean mayRetry(long brokenNanos, long triedNanos) {
+        return lastAckedNanos - brokenNanos > 0
+                || (!(target instanceof AnyMember) && System.nanoTime() - triedNanos >= FALLBACK_RETRY_NANOS);
+    }
+
+    private @Nullable Connection open(Resolver resolver) {
+        HostPort server = resolver.current();
+        return server == null ? null : connect(server);
+    }
+
+    /** Resolves the target to the primary's current address. Belongs to one thread. */
+    private final class Resolver implements AutoCloseable {
+        private final @Nullable PrimaryResolver delegate;
+
+        Resolver() throws IOException {
+            delegate = newResolver();
+        }
+
+        @Nullable
+        HostPort current() {
+            if (delegate == null) {
+                return lastServer;
+            }
+            try {
+                return delegate.primary().orElse(null);
+            } catch (IOException e) {
+                recordFailure("lookup", e);
+                return null;
+            }
+        }
+
+        /** True if the target still names a server that refuses writes. An unanswered lookup changes nothing. */
+        boolean stillResolvesTo(HostPort server) {
+            HostPort resolved = current();
+            return resolved == null || resolved.equals(server);
+        }
+
+        @Override
+        public void close() {
+            if (delegate != null) {
+                delegate.close();
+            }
+        }
+    }
+
+    /** The lookup that this client uses; null if the client tries every member. */
+    private @Nullable PrimaryResolver newResolver() throws IOException {
+        if (target instanceof DnsName name) {
+            return new DnsResolverAdapter(
+                    new DnsPrimaryResolver(name.dns(), parse(name.name()), LOOKUP_TIMEOUT), name.port());
+        }
+        return target instanceof Sentinels sentinels
+                ? new SentinelPrimaryResolver(sentinels.addresses(), sentinels.group(), LOOKUP_TIMEOUT)
+                : null;
+    }
+
+    private record DnsResolverAdapter(DnsPrimaryResolver resolver, int port) implements PrimaryResolver {
+        @Override
+        public Optional<HostPort> primary() throws IOException {
+            return resolver.resolve().map(address -> new HostPort(address, port));
+        }
+
+        @Override
+        public void close() {
+            resolver.close();
+        }
+    }
+
+    private static Name parse(String name) throws IOException {
+        try {
+            return Name.fromString(name, Name.root);
+        } catch (TextParseException e) {
+            throw new IOException("'" + name + "' is not a DNS name", e);
+        }
+    }
+
+    private enum Outcome {
+        ACKNOWLEDGED,
+        REJECTED,
+        /** The server has the write but may lose it: the client may neither count on the write nor repeat it. */
+        UNKNOWN,
+        BROKEN
+    }
+
+    private @Nullable Connection connect(HostPort server) {
+        long startNanos = System.nanoTime();
+        try {
+            DataClient.Session session =
+                    config.client().connect(server, config.connectTimeoutMillis(), config.socketTimeoutMillis());
+            Connection connection = new Connection(server, session, startNanos);
+            connections.add(connection);
+            return connection;
+        } catch (DataClient.Failure e) {
+            recordFailure("connect", e);
+            return null;
+        }
+    }
+
+    private Outcome write(Connection connection) {
+        long id = nextId.getAndIncrement();
+        long sent = System.nanoTime();
+        try {
+            connection.session().write(id);
+        } catch (DataClient.Failure e) {
+            recordFailure("write", e);
+            return switch (e.kind()) {
+                case REJECTED -> Outcome.REJECTED;
+                case UNKNOWN -> Outcome.UNKNOWN;
+                case BROKEN -> Outcome.BROKEN;
+            };
+        }
+        long acked = System.nanoTime();
+        acks.add(new WriteHistory.Acknowledgement(
+                id, config.client().memberAddress(connection.server()), connection.connectedNanos(), sent, acked));
+        lastAckedNanos = acked;
+        lastServer = connection.server();
+        return Outcome.ACKNOWLEDGED;
+    }
+
+    private void disconnect(@Nullable Connection connection) {
+        if (connection == null) {
+            return;
+        }
+        connections.remove(connection);
+        try {
+            connection.session().abort();
+        } catch (DataClient.Failure e) {
+            recordFailure("close", e);
+        }
+    }
+
+    // ---- the scouts ----
+
+    private void probeResolvedPrimary() {
+        try (Resolver resolver = new Resolver()) {
+            while (running) {
+                long stallNanos = System.nanoTime() - lastAckedNanos;
+                if (stallNanos < probeAfterNanos) {
+                    LockSupport.parkNanos(Math.min(probeAfterNanos - stallNanos, 2_000_000L));
+                    continue;
+                }
+                HostPort server = resolver.current();
+                if (server != null && probing.add(server)) {
+                    spawn(() -> probeOnce(server));
+                }
+                pauseBeforeRetry();
+            }
+        } catch (IOException e) {
+            recordFailure("scout", e);
+        }
+    }
+
+    /** Tries to write on one fresh connection. Repeats the write while it is refused and no other write is acknowledged. */
+    private void probeOnce(HostPort server) {
+        try {
+            Connection connection = connect(server);
+            if (connection == null) {
+                return;
+            }
+            int rejections = 0;
+            // An attempt lasts at most as long as an answer may: then the name is asked again.
+            while (running
+                    && rejections * config.client().retryMillis() < config.socketTimeoutMillis()
+                    && isStalled()) {
+                if (write(connection) != Outcome.REJECTED) {
+                    break;
+                }
+                rejections++;
+                pauseBeforeRetry();
+            }
+            disconnect(connection);
+        } finally {
+            probing.remove(server);
+        }
+    }
+
+    private boolean isStalled() {
+        return System.nanoTime() - lastAckedNanos >= probeAfterNanos;
+    }
+
+    private void probeMember(HostPort member) {
+        Connection connection = null;
+        Outcome previous = Outcome.ACKNOWLEDGED;
+        while (running) {
+            if (connection == null) {
+                connection = connect(member);
+            }
+            Outcome outcome = connection == null ? Outcome.BROKEN : write(connection);
+            if (outcome == Outcome.BROKEN) {
+                disconnect(connection);
+                connection = null;
+            }
+            if (outcome == Outcome.ACKNOWLEDGED && previous != Outcome.ACKNOWLEDGED) {
+                // Open since a moment: how long does a client take that isn't connected yet?
+                spawn(() -> writeOnce(member));
+            }
+            previous = outcome;
+            pauseProbe();
+        }
+        disconnect(connection);
+    }
+
+    /** Pauses before a retry. The pause is short while nothing is acknowledged, since this scout's next write may end the outage. */
+    private void pauseBeforeRetry() {
+        LockSupport.parkNanos(config.client().retryMillis() * 1_000_000L);
+    }
+
+    private void pauseProbe() {
+        long deadline = System.nanoTime() + PROBE_PAUSE_MILLIS * 1_000_000L;
+        do {
+            pauseBeforeRetry();
+        } while (running && !isStalled() && System.nanoTime() - deadline < 0);
+    }
+
+    private void writeOnce(HostPort server) {
+        Connection connection = connect(server);
+        if (connection != null) {
+            write(connection);
+            disconnect(connection);
+        }
+    }
+
+    private void keepWarm(HostPort server) {
+        Connection connection = null;
+        while (running) {
+            try {
+                if (connection == null) {
+                    connection = connect(server);
+                } else if (!connection.session().ping()) {
+                    disconnect(connection);
+                    connection = null;
+                }
+            } catch (DataClient.Failure e) {
+                recordFailure("warm", e);
+                disconnect(connection);
+                connection = null;
+            }
+            LockSupport.parkNanos(200_000_000L);
+        }
+        disconnect(connection);
+    }
+
+    private void recordFailure(String operation, Exception e) {
+        if (!running) {
+            return;
+        }
+        failures.computeIfAbsent(operation + ": " + firstLine(e), key -> new AtomicLong())
+                .incrementAndGet();
+    }
+
+    private static String firstLine(Exception e) {
+        String message = e.getMessage();
+        return message == null ? e.toString() : message.lines().findFirst().orElse("");
+    }
+
+    // ---- what became of it ----
+
+    /** The writes that were acknowledged so far. */
+    public WriteHistory history() {
+        return new WriteHistory(List.copyOf(acks));
+    }
+
+    /** The count of each kind of failure so far, by its text. A client has to live with failures; this map tells which occurred. */
+    public Map<String, Long> failures() {
+        Map<String, Long> counts = new TreeMap<>();
+        failures.forEach((text, count) -> counts.put(text, count.get()));
+        return counts;
+    }
+
+    /** The server that acknowledged last; empty before the first acknowledgement. */
+    public Optional<HostPort> lastServer() {
+        return Optional.ofNullable(lastServer);
+    }
+
+    /** The number that the next write will have; all smaller ones from the first on were tried. */
+    public long nextId() {
+        return nextId.get();
+    }
+
+    /** Waits until the given total of writes was acknowledged and the client is ready to be disturbed. */
+    public void awaitAcknowledged(int writes, Duration timeout) {
+        await(writes + " acknowledged writes", timeout, () -> warmedUp && acks.size() >= writes);
+    }
+
+    /** Waits until that server acknowledged a write that was sent after this call. */
+    public void awaitAcknowledgedBy(HostPort server, Duration timeout) {
+        long from = System.nanoTime();
+        await("a write acknowledged by " + server, timeout, () -> {
+            // lastServer first: it spares the walk through the history.
+            return server.equals(lastServer)
+                    && acks.stream().anyMatch(a -> a.server().equals(server) && a.sentNanos() - from >= 0);
+        });
+    }
+
+    /** Waits until the outage that a fault of {@code oldPrimary} caused is over, and returns that outage. */
+    public WriteHistory.Outage awaitOutageEnd(long faultNanos, HostPort oldPrimary, Duration timeout) {
+        await("a write acknowledged by another server than " + oldPrimary, timeout, () -> {
+            HostPort last = lastServer;
+            return last != null
+                    && !config.client().memberAddress(last).equals(oldPrimary)
+                    && history().outage(faultNanos, oldPrimary).isPresent();
+        });
+        return history().outage(faultNanos, oldPrimary).orElseThrow();
+    }
+
+    private void await(String description, Duration timeout, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        while (!condition.getAsBoolean()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException("no " + description + " within " + timeout.toMillis() + " ms; "
+                        + acks.size() + " acknowledged, the last by " + lastServer + "; failures: " + failures());
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    /**
+     * The lost writes: the acknowledged numbers that the server doesn't have. Call this once the server has applied everything, and
+     * best after {@link #close}.
+     */
+    public SortedSet<Long> findLostWrites(DatabaseServer server) throws IOException {
+        // Taken before they are read: a write that is acknowledged meanwhile isn't missing.
+        List<Long> expected = history().ids();
+        Set<Long> storedIds = config.client().storedIds(server, config.firstId());
+        SortedSet<Long> missing = new TreeSet<>(expected);
+        missing.removeAll(storedIds);
+        return missing;
+    }
+
+    /** Stops writing; the history stays readable. */
+    @Override
+    public void close() {
+        running = false;
+        for (Connection connection : connections) {
+            disconnect(connection);
+        }
+        executor.shutdownNow();
+        try {
+            // A thread that is inside a connect ends with the limit of the connect.
+            executor.awaitTermination(config.connectTimeoutMillis() + 1_000L, TimeUnit.MILLISECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,345 @@
+package org.haarbiter.testkit.cluster;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AdminCommandBinder;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.admin.AdminServer;
+import org.haarbiter.testkit.Host;
+import org.jspecify.annotations.Nullable;
+
+/** Asks the masters' admin API, as programs do. One thread. */
+public final class ArbiterApi {
+    private static final long STABLE_NANOS = 2_000_000_000L;
+    private static final long STABLE_TIMEOUT_NANOS = 30_000_000_000L;
+    private static final int TIMEOUT_MILLIS = 2_000;
+    private static final int COMMAND_TIMEOUT_MILLIS = 12_000;
+    private static final long POLL_NANOS = 50_000_000;
+
+    /**
+     * How long a request waits for a leader. On a busy machine masters elect a leader now and then, and a single request must wait for
+     * that.
+     */
+    private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(30);
+
+    /** The number of transactions that a replica of a working group may lack at any moment. */
+    private static final long MAX_LAG_TRANSACTIONS = 100;
+    /** The lag in bytes that a replica of a working group may have, if positions count bytes. */
+    private static final long MAX_LAG_BYTES = 100 * 1024;
+
+    private final List<HostPort> masters;
+    private final Host host;
+
+    private final ObjectMapper json = new ObjectMapper();
+
+    private @Nullable IOException lastError;
+
+    public ArbiterApi(List<HostPort> masters, Host host) {
+        this.masters = List.copyOf(masters);
+        this.host = host;
+    }
+
+    /** The masters' addresses, in the format of {@code HA_MASTERS}. */
+    public String addresses() {
+        return masters.stream().map(HostPort::toString).collect(Collectors.joining(","));
+    }
+
+    /** The URL of each master's status. */
+    public List<String> statusUrls() {
+        return masters.stream().map(m -> "http://" + m + "/v1/status").toList();
+    }
+
+    /** The group as the leader sees it; null if the leader doesn't know the group, or there is no leader for a long time. */
+    public @Nullable GroupView group(String name) {
+        return queryLeader(groupPath(name), GroupView.class);
+    }
+
+    private static String groupPath(String name) {
+        return "/v1/groups/" + name;
+    }
+
+    /** The newest switches of a group, newest first; empty where nobody leads for long. */
+    public List<SwitchView> switches(String group) {
+        AuditLogView log = queryLeader("/v1/log?group=" + group, AuditLogView.class);
+        return log == null ? List.of() : log.switches();
+    }
+
+    /** Waits until the primary is open, every other member follows it, and DNS shows it; returns the primary's name. */
+    public String awaitSteady(String group, Duration timeout) {
+        return await(
+                        group,
+                        "has an open primary and DNS shows it",
+                        timeout,
+                        g -> g.phase().equals("steady")
+                                && open(g)
+                                && g.names().state().equals("served"))
+                .primary();
+    }
+
+    /** Waits until DNS shows the present primary everywhere. */
+    public void awaitPublished(String group, Duration timeout) {
+        await(
+                group,
+                "is steady and published",
+                timeout,
+                g -> g.phase().equals("steady") && g.names().state().equals("served"));
+    }
+
+    /** Waits until all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
+    public void awaitRecovered(String group, int members, Duration timeout) {
+        await(group, "is whole", timeout, g -> isRecovered(g, members));
+    }
+
+    /**
+     * Waits until all groups have been ok for two seconds, but for half a minute at most. A new group looks whole for a moment before
+     * its replicas are set up anew.
+     */
+    public void awaitStable() {
+        long startNanos = System.nanoTime();
+        long stableSince = startNanos;
+        while (System.nanoTime() - stableSince < STABLE_NANOS
+                && System.nanoTime() - startNanos < STABLE_TIMEOUT_NANOS) {
+            LockSupport.parkNanos(100_000_000);
+            StatusView status = status();
+            if (status == null
+                    || !status.groups().stream().allMatch(group -> group.state().equals("ok"))) {
+                stableSince = System.nanoTime();
+            }
+        }
+    }
+
+    /** Waits for the group. Returns true once it is whole, and false as soon as a member is kept away for data that only it has. */
+    public boolean awaitRecoveredOrDiverged(String group, int members, Duration timeout) {
+        GroupView view = await(
+                group,
+                "is whole, or keeps a member away",
+                timeout,
+                g -> isRecovered(g, members) || g.members().stream().anyMatch(ArbiterApi::needsRebuild));
+        return isRecovered(view, members);
+    }
+
+    /**
+     * True if the member can't come back before it is rebuilt: it holds unacknowledged transactions that the primary lacks. A killed
+     * MariaDB server may hold such a transaction without its number. It then fails to apply the primary's change to that row.
+     */
+    public static boolean needsRebuild(MemberView member) {
+        return member.role().equals("away")
+                && member.problems().stream()
+                        .anyMatch(problem -> (problem.code() == ProblemCode.ERRANT_TRANSACTIONS
+                                        && !problem.command().isEmpty())
+                                || problem.code() == ProblemCode.APPLIER_ERROR);
+    }
+
+    /** Whether all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
+    public static boolean isRecovered(GroupView group, int members) {
+        return group.phase().equals("steady")
+                && open(group)
+                && group.promise().acknowledgers() == group.promise().acknowledgersWanted()
+                && group.members().stream().filter(MemberView::healthy).count() == members
+                && group.members().stream().noneMatch(m -> m.role().equals("away") || !isCaughtUp(group, m))
+                // A cluster has been compared with the primary; one that settings keep from promotion, too.
+                && group.members().stream()
+                        .allMatch(m -> m.agent().electable() || m.problems().isEmpty())
+                && group.names().state().equals("served");
+    }
+
+    /**
+     * True if a member has caught up. Health doesn't tell: an empty server that has begun to receive is a healthy replica, with the
+     * group's whole history to go.
+     */
+    private static boolean isCaughtUp(GroupView group, MemberView member) {
+        return member.replication().transactionsBehind() >= 0
+                && member.replication().transactionsBehind()
+                                + member.replication().transactionsToApply()
+                        <= (group.promise().unit().equals("bytes") ? MAX_LAG_BYTES : MAX_LAG_TRANSACTIONS);
+    }
+
+    private static boolean open(GroupView group) {
+        return group.members().stream()
+                .anyMatch(m -> m.name().equals(group.primary())
+                        && m.writes().openEpoch() == group.epoch()
+                        && m.writes().writable());
+    }
+
+    /** All decisions other than switches, newest first; empty if there is no leader for a long time. */
+    public List<EventView> events() {
+        AuditLogView log = queryLeader("/v1/log", AuditLogView.class);
+        return log == null ? List.of() : log.events();
+    }
+
+    /** The fleet as the leader sees it; null while there is no leader. */
+    public @Nullable StatusView status() {
+        return query("/v1/status", StatusView.class);
+    }
+
+    /** The status as one master knows it, leader or not; null while that master doesn't answer. */
+    public @Nullable StatusView localStatus(HostPort admin) {
+        try {
+            return host.call(() -> get(admin, "/v1/status?local=true", StatusView.class));
+        } catch (IOException e) {
+            lastError = e;
+            return null;
+        } catch (RuntimeException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IllegalStateException("can't ask " + admin, e);
+        }
+    }
+
+    /** Durations of the newest switch's phases in ms, as the leader measured them. */
+    public SortedMap<String, Double> phases(String group) {
+        List<SwitchView> switches = switches(group);
+        return switches.isEmpty() ? new TreeMap<>() : switches.get(0).times().phasesMillis();
+    }
+
+    /** Waits until the group meets the condition. */
+    public GroupView await(String group, String description, Duration timeout, Predicate<GroupView> condition) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        GroupView last = null;
+        while (System.nanoTime() - deadline < 0) {
+            GroupView current = query(groupPath(group), GroupView.class);
+            last = current == null ? last : current;
+            if (current != null && condition.test(current)) {
+                return current;
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        throw new IllegalStateException(
+                "waited " + timeout.toSeconds() + " s until group " + group + " " + description + "; last seen: "
+                        + last,
+                lastError);
+    }
+
+    /** Sends a manual act to the leader, without a hactl process of its own that would take the servers' time. */
+    public CommandResult command(AdminCommand command) throws IOException {
+        CommandResult result = firstResponse(master -> post(master, command));
+        if (result == null) {
+            throw new IOException("no master takes the command", lastError);
+        }
+        return result;
+    }
+
+    private @Nullable CommandResult post(HostPort master, AdminCommand command) throws IOException {
+        HttpURLConnection connection = open(master, "/v1/commands");
+        try {
+            // A master that joins copies the whole state first.
+            connection.setReadTimeout(COMMAND_TIMEOUT_MILLIS);
+            connection.setRequestMethod("POST");
+            connection.setRequestProperty(AdminServer.COMMAND_HEADER, "1");
+            connection.setDoOutput(true);
+            try (OutputStream body = connection.getOutputStream()) {
+                json.writeValue(body, AdminCommandBinder.write(command));
+            }
+            // A follower names the leader instead.
+            return connection.getResponseCode() != 200 ? null : read(connection, CommandResult.class);
+        } finally {
+            connection.disconnect();
+        }
+    }
+
+    private static HttpURLConnection open(HostPort master, String path) throws IOException {
+        HttpURLConnection connection = (HttpURLConnection)
+                URI.create("http://" + master + path).toURL().openConnection();
+        connection.setConnectTimeout(TIMEOUT_MILLIS);
+        connection.setReadTimeout(TIMEOUT_MILLIS);
+        connection.setInstanceFollowRedirects(false);
+        return connection;
+    }
+
+    private <T> T read(HttpURLConnection connection, Class<T> type) throws IOException {
+        try (InputStream body = connection.getInputStream()) {
+            return json.readValue(body, type);
+        }
+    }
+
+    private <T> @Nullable T query(String path, Class<T> type) {
+        return firstResponse(master -> get(master, path, type));
+    }
+
+    /** Asks until a leader answers. Returns null if the leader doesn't know the requested thing. */
+    private <T> @Nullable T queryLeader(String path, Class<T> type) {
+        long deadline = System.nanoTime() + LEADER_TIMEOUT.toNanos();
+        while (true) {
+            Response<T> response = firstResponse(master -> fetch(master, path, type));
+            if (response != null) {
+                return response.content();
+            }
+            if (System.nanoTime() - deadline > 0) {
+                return null;
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    /**
+     * A master's answer.
+     *
+     * @param content null if the requested thing doesn't exist
+     */
+    private record Response<T>(@Nullable T content) {}
+
+    private interface Request<T> {
+        @Nullable
+        T send(HostPort master) throws IOException;
+    }
+
+    private <T> @Nullable T firstResponse(Request<T> request) {
+        IOException error = null;
+        for (HostPort master : masters) {
+            try {
+                T response = host.call(() -> request.send(master));
+                if (response != null) {
+                    return response;
+                }
+            } catch (IOException e) {
+                // This master is down or busy: the next may answer, and whoever waits asks again.
+                error = e;
+            } catch (RuntimeException e) {
+                throw e;
+            } catch (Exception e) {
+                throw new IllegalStateException("can't ask " + master, e);
+            }
+        }
+        lastError = error;
+        return null;
+    }
+
+    private <T> @Nullable T get(HostPort master, String path, Class<T> type) throws IOException {
+        Response<T> response = fetch(master, path, type);
+        return response == null ? null : response.content();
+    }
+
+    /** Asks one master. Returns null if that master can't answer the question. */
+    private <T> @Nullable Response<T> fetch(HostPort master, String path, Class<T> type) throws IOException {
+        HttpURLConnection connection = open(master, path);
+        try {
+            return switch (connection.getResponseCode()) {
+                case HttpURLConnection.HTTP_OK -> new Response<>(read(connection, type));
+                case HttpURLConnection.HTTP_NOT_FOUND -> new Response<>(null);
+                default -> null;
+            };
+        } finally {
+            connection.disconnect();
+        }
+    }
+}

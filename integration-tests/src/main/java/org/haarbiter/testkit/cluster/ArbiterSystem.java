@@ -1,0 +1,48 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.WriteWorkload;
+
+/** The keeper that consists of the arena's own masters and agents. */
+public record ArbiterSystem(TestCluster cluster) implements HaSystem {
+
+    @Override
+    public String label() {
+        return "ha-arbiter";
+    }
+
+    @Override
+    public DatabaseServer awaitRecovered(Duration timeout) throws IOException {
+        cluster.recover(timeout);
+        return cluster.awaitPrimary(timeout);
+    }
+
+    @Override
+    public DatabaseServer awaitSettled(Duration timeout) {
+        cluster.api().awaitPublished(TestCluster.GROUP, timeout);
+        return cluster.awaitPrimary(timeout);
+    }
+
+    @Override
+    public WriteWorkload.Target target(FailoverRun.Client client) {
+        return switch (client) {
+            case DNS -> cluster.dnsTarget();
+            case ANY -> cluster.anyMemberTarget();
+            case SENTINEL -> new WriteWorkload.Sentinels(cluster.sentinels(), TestCluster.GROUP);
+        };
+    }
+
+    @Override
+    public void switchOver() throws IOException {
+        cluster.switchOver("", "measuring a planned switch");
+    }
+
+    @Override
+    public SortedMap<String, Double> phases() {
+        return new TreeMap<>(cluster.api().phases(TestCluster.GROUP));
+    }
+}

@@ -1,0 +1,26 @@
+package org.haarbiter.testkit.cluster;
+
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+
+/** Constants as commands write them. */
+public final class EnumNames {
+    private EnumNames() {}
+
+    public static <E extends Enum<E>> E parse(Class<E> type, String name) {
+        for (E constant : type.getEnumConstants()) {
+            if (nameOf(constant).equals(name)) {
+                return constant;
+            }
+        }
+        throw new CommandLine.TypeConversionException("'" + name + "' (must be one of "
+                + Arrays.stream(type.getEnumConstants()).map(EnumNames::nameOf).collect(Collectors.joining(", "))
+                + ")");
+    }
+
+    private static String nameOf(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,173 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.SortedMap;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.HistoryChecker;
+import org.haarbiter.testkit.WriteHistory;
+import org.haarbiter.testkit.WriteWorkload;
+
+/** One failover under load: a client writes all the time, the primary is struck, the client's history is judged. */
+public final class FailoverRun {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int PRE_FAULT_SECONDS = 3;
+    private static final int POST_FAULT_WRITES = 300;
+
+    /** The count of numbers that a run's clients may use. */
+    public static final long IDS_PER_RUN = 1_000_000;
+
+    private static final long SECOND_CLIENT_OFFSET = IDS_PER_RUN / 2;
+
+    /** The time by which the group's keeper has noticed that a server is back. Sentinel takes 10 to 18 s. */
+    private static final Duration REJOIN_TIME = Duration.ofSeconds(20);
+
+    /** How the client finds the primary. */
+    public enum Client {
+        /** The client knows the write name, and resolves it at each connect. */
+        DNS,
+        /** The client tries every member. */
+        ANY,
+        /** The client asks the masters as it would ask Redis Sentinels, or asks real Sentinels if they keep the group. */
+        SENTINEL;
+
+        /** The client's name, as commands write it. */
+        public String label() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    /**
+     * The result of a failover. All times are in ms, counted from the fault unless said otherwise.
+     *
+     * @param outageMillis the time from the last acknowledged write before the fault to the first after it, on any server
+     * @param firstWriteMillis the first acknowledged write at the new primary
+     * @param system the keeper that kept the group available
+     * @param phases the durations of the phases, as the arbiter logged them
+     * @param acknowledged the total number of acknowledged writes
+     * @param lost acknowledged writes that the new primary lacks
+     * @param twoWritersMillis for how long a former primary acknowledged writes beside a later primary, as clients can prove it
+     */
+    public record Result(
+            String engine,
+            String system,
+            String fault,
+            String client,
+            String from,
+            String to,
+            double outageMillis,
+            double firstWriteMillis,
+            SortedMap<String, Double> phases,
+            long acknowledged,
+            long lost,
+            double twoWritersMillis) {}
+
+    private FailoverRun() {}
+
+    /**
+     * The plan of one failover.
+     *
+     * @param client how the client finds the primary
+     * @param dataClient how the client speaks with servers
+     * @param writesPerSecond 1 to 20 000
+     * @param firstId the client's first number; the run may use {@link #IDS_PER_RUN} numbers
+     * @param faultDuration how long the fault lasts. The client works until the struck server has been back for {@link #REJOIN_TIME}. With zero
+     *     the fault stays, and a cut ends with the run. During a lasting cut a second client runs beside the primary
+     */
+    public record Spec(
+            Fault fault,
+            Client client,
+            DataClient dataClient,
+            int writesPerSecond,
+            long firstId,
+            Duration faultDuration) {}
+
+    /** Runs one failover with the engine's plain client and the arena's own arbiter. */
+    public static Result run(TestCluster cluster, Fault fault, Client client, int writesPerSecond, long firstId)
+            throws IOException {
+        return run(
+                cluster,
+                new ArbiterSystem(cluster),
+                new Spec(fault, client, cluster.dataClient(), writesPerSecond, firstId, Duration.ZERO));
+    }
+
+    /** Runs one failover; the group must be whole. If the fault doesn't end, the struck server stays as the fault left it. */
+    public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
+        DatabaseServer oldPrimary = system.awaitRecovered(TIMEOUT);
+        WriteWorkload.Config config = WriteWorkload.Config.of(8, spec.writesPerSecond())
+                .withWarmServers(cluster.addresses())
+                .withFirstId(spec.firstId())
+                .withHost(cluster.clientHost())
+                .withClient(spec.dataClient());
+        WriteWorkload workload = WriteWorkload.start(system.target(spec.client()), config);
+        List<WriteWorkload> workloads = new ArrayList<>(List.of(workload));
+        if (spec.fault() == Fault.PARTITION && !spec.faultDuration().isZero()) {
+            // A client on the primary's side of the cut.
+            workloads.add(WriteWorkload.start(
+                    cluster.anyMemberTarget(),
+                    config.withFirstId(spec.firstId() + SECOND_CLIENT_OFFSET)
+                            .withHost(cluster.hostsOf(oldPrimary).get(0))));
+        }
+        WriteHistory.Outage outage;
+        try {
+            workload.awaitAcknowledged(PRE_FAULT_SECONDS * spec.writesPerSecond(), TIMEOUT);
+            long faultNanos = System.nanoTime();
+            spec.fault().inject(cluster, system, oldPrimary);
+            outage = workload.awaitOutageEnd(faultNanos, oldPrimary.address(), TIMEOUT);
+            if (!spec.faultDuration().isZero()) {
+                FaultContext.sleepUntil(faultNanos + spec.faultDuration().toNanos());
+                spec.fault().heal(cluster, oldPrimary);
+                FaultContext.sleepUntil(System.nanoTime() + REJOIN_TIME.toNanos());
+            }
+            workload.awaitAcknowledged(workload.history().ids().size() + POST_FAULT_WRITES, TIMEOUT);
+        } finally {
+            workloads.forEach(WriteWorkload::close);
+        }
+        if (spec.fault() == Fault.PARTITION && spec.faultDuration().isZero()) {
+            cluster.setIsolated(oldPrimary.name(), false);
+        }
+        DatabaseServer finalPrimary = system.awaitSettled(TIMEOUT);
+        List<HostPort> primaries = new ArrayList<>(List.of(oldPrimary.address(), outage.newServer()));
+        if (!finalPrimary.address().equals(outage.newServer())) {
+            primaries.add(finalPrimary.address());
+        }
+        HistoryChecker.CheckResult checkResult = HistoryChecker.check(
+                primaries,
+                workloads.stream()
+                        .flatMap(client -> client.history().acks().stream())
+                        .toList(),
+                List.of(),
+                List.of(),
+                storedIds(cluster, spec, finalPrimary),
+                false);
+        return new Result(
+                cluster.spec().engine().label(),
+                system.label(),
+                spec.fault().label(),
+                spec.client().label(),
+                oldPrimary.name(),
+                cluster.databases().serverAt(outage.newServer()).name(),
+                outage.durationMillis(),
+                outage.firstNewMillis(),
+                system.phases(),
+                checkResult.acknowledged(),
+                checkResult.lost().size(),
+                checkResult.overlapMillis());
+    }
+
+    private static Set<Long> storedIds(TestCluster cluster, Spec spec, DatabaseServer finalPrimary) throws IOException {
+        try {
+            return cluster.clientHost().call(() -> spec.dataClient().storedIds(finalPrimary, spec.firstId()));
+        } catch (IOException | RuntimeException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IOException("can't read from " + finalPrimary.name() + " what the client wrote", e);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+package org.haarbiter.testkit.cluster;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.logging.Level;
+import java.util.logging.Logger;
+import java.util.stream.IntStream;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.transport.LinkClient;
+import org.haarbiter.common.transport.LinkLoop;
+
+/** Thousands of members in this process, each with links of its own to every master. */
+public final class FakeFleet implements AutoCloseable {
+    public static final int MEMBERS = 4;
+
+    /** The number of groups that connect from one address. Masters accept 2,000 agents from one address. */
+    private static final int GROUPS_PER_ADDRESS = 400;
+
+    /** Members send their heartbeats in turns, this far apart. A timer for each member would take the processors from the masters. */
+    private static final int SLOT_MILLIS = 10;
+
+    /** Thousands of links would each warn of a master that a bench has stopped. Held here, since loggers are collected. */
+    private static final Logger LINK_LOGGER = Logger.getLogger(LinkClient.class.getName());
+
+    private final List<LinkLoop> loops = new ArrayList<>();
+    private final List<FakeAgent> members = new ArrayList<>();
+    private final List<FakeAgent.GroupState> groupStates = new ArrayList<>();
+    private final Timing timing;
+
+    /** Creates the fleet without connecting yet. */
+    public FakeFleet(int groups, List<HostPort> masters, Timing timing) throws UnknownHostException {
+        LINK_LOGGER.setLevel(Level.SEVERE);
+        this.timing = timing;
+        for (int group = 0; group < groups; group++) {
+            if (group % GROUPS_PER_ADDRESS == 0) {
+                loops.add(new LinkLoop(InetAddress.getByName("127.8.1." + (loops.size() + 1))));
+            }
+            groupStates.add(new FakeAgent.GroupState());
+            for (int number = 1; number <= MEMBERS; number++) {
+                members.add(
+                        new FakeAgent(group, number, MEMBERS, groupStates.get(group), masters, timing, loop(group)));
+            }
+        }
+    }
+
+    private LinkLoop loop(int group) {
+        return loops.get(group / GROUPS_PER_ADDRESS);
+    }
+
+    private List<FakeAgent> membersOf(int group) {
+        return members.subList(group * MEMBERS, (group + 1) * MEMBERS);
+    }
+
+    /** Starts all members within the time of one heartbeat, and returns at once. */
+    public void start() {
+        int slots = timing.heartbeatIntervalMillis() / SLOT_MILLIS;
+        int membersPerAddress = MEMBERS * GROUPS_PER_ADDRESS;
+        for (int first = 0; first < members.size(); first += membersPerAddress) {
+            List<FakeAgent> agents = members.subList(first, Math.min(members.size(), first + membersPerAddress));
+            for (int slot = 0; slot < Math.min(slots, agents.size()); slot++) {
+                List<FakeAgent> batch = IntStream.iterate(slot, i -> i < agents.size(), i -> i + slots)
+                        .mapToObj(agents::get)
+                        .toList();
+                var thread = loop(first / MEMBERS).executor();
+                long millis = (long) slot * SLOT_MILLIS;
+                var unusedStart = thread.schedule(() -> batch.forEach(FakeAgent::start), millis, TimeUnit.MILLISECONDS);
+                // Not at a fixed rate: heartbeats that are late would come in a burst.
+                var unusedHeartbeats =
+                        thread.schedule(() -> sendHeartbeats(batch, thread), millis + 1, TimeUnit.MILLISECONDS);
+            }
+        }
+    }
+
+    private void sendHeartbeats(List<FakeAgent> batch, ScheduledExecutorService thread) {
+        var unused = thread.schedule(
+                () -> sendHeartbeats(batch, thread), timing.heartbeatIntervalMillis(), TimeUnit.MILLISECONDS);
+        batch.forEach(FakeAgent::sendHeartbeat);
+    }
+
+    /** Does something to a group on its thread, and gives the member that opens next. */
+    private CompletableFuture<FakeAgent.Promotion> injectFault(int group, Runnable fault) {
+        CompletableFuture<FakeAgent.Promotion> promotion = new CompletableFuture<>();
+        loop(group).executor().execute(() -> {
+            groupStates.get(group).nextPromotion = promotion;
+            fault.run();
+        });
+        return promotion;
+    }
+
+    /** Kills a group's primary, and gives the member that opens next. */
+    public CompletableFuture<FakeAgent.Promotion> kill(int group) {
+        return injectFault(
+                group,
+                () -> Objects.requireNonNull(groupStates.get(group).primary).kill());
+    }
+
+    /** The killed servers of a group start again. */
+    public void revive(int group) {
+        loop(group).executor().execute(() -> membersOf(group).forEach(FakeAgent::revive));
+    }
+
+    /** The members in a site fall silent for good. Gives the member that opens next, for each group that began with its primary there. */
+    public Map<Integer, CompletableFuture<FakeAgent.Promotion>> loseSite(String site) {
+        Map<Integer, CompletableFuture<FakeAgent.Promotion>> promotions = new TreeMap<>();
+        for (int group = 0; group < groupStates.size(); group++) {
+            List<FakeAgent> agents = membersOf(group);
+            var promotion = injectFault(
+                    group,
+                    () -> agents.stream()
+                            .filter(member -> member.site().equals(site))
+                            .forEach(FakeAgent::loseHost));
+            if (FakeAgent.homeSite(group).equals(site)) {
+                promotions.put(group, promotion);
+            }
+        }
+        return promotions;
+    }
+
+    /** Stops the agent of a member in good order, and starts it again after a pause. */
+    public void restart(int group, int number, Duration pause) {
+        FakeAgent member = membersOf(group).get(number - 1);
+        loop(group).executor().execute(member::stop);
+        var unused = loop(group).executor().schedule(member::start, pause.toMillis(), TimeUnit.MILLISECONDS);
+    }
+
+    /** See {@link FakeAgent.GroupState#expiredLeases}. */
+    public int expiredLeases() {
+        return groupStates.stream().mapToInt(group -> group.expiredLeases.get()).sum();
+    }
+
+    /** See {@link FakeAgent.GroupState#leaseOverlaps}. */
+    public int leaseOverlaps() {
+        return groupStates.stream().mapToInt(group -> group.leaseOverlaps.get()).sum();
+    }
+
+    @Override
+    public void close() {
+        for (int group = 0; group < groupStates.size(); group++) {
+            List<FakeAgent> agents = membersOf(group);
+            loop(group).executor().execute(() -> agents.forEach(FakeAgent::stop));
+        }
+        loops.forEach(LinkLoop::close);
+    }
+}

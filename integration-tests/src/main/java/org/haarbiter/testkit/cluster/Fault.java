@@ -1,0 +1,46 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import org.haarbiter.testkit.DatabaseServer;
+
+/** A fault that strikes the primary. */
+public enum Fault {
+    /** SIGKILL. */
+    KILL,
+    /** SIGSTOP: connects still succeed, nothing is answered. */
+    HANG,
+    /** The primary's host is cut off from everything. */
+    PARTITION,
+    /** No fault: an operator moves the primary while it is well. */
+    SWITCHOVER;
+
+    /** Strikes the primary with this fault. */
+    void inject(TestCluster cluster, HaSystem system, DatabaseServer primary) throws IOException {
+        switch (this) {
+            case KILL -> primary.kill9();
+            case HANG -> primary.freeze();
+            case PARTITION -> cluster.setIsolated(primary.name(), true);
+            case SWITCHOVER -> system.switchOver();
+        }
+    }
+
+    /** Ends this fault: the server is there again, in whatever state its keeper left it. */
+    void heal(TestCluster cluster, DatabaseServer server) throws IOException {
+        switch (this) {
+            case KILL -> {}
+            case HANG -> server.thaw();
+            case PARTITION -> cluster.setIsolated(server.name(), false);
+            case SWITCHOVER -> {
+                return;
+            }
+        }
+        if (!server.isAlive()) {
+            server.restart();
+        }
+    }
+
+    /** The fault's name, as commands write it. */
+    public String label() {
+        return name().toLowerCase(java.util.Locale.ROOT);
+    }
+}

@@ -1,0 +1,135 @@
+package org.haarbiter.testkit.cluster;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.VirtualNetwork;
+
+/** A whole arena with its parts as a story finds them. One thread. */
+final class FaultContext {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private final TestCluster cluster;
+    private final Random random;
+    private final DatabaseServer primary;
+    private final String leader;
+
+    FaultContext(TestCluster cluster, Random random) {
+        this.cluster = cluster;
+        this.random = random;
+        this.primary = cluster.awaitPrimary(TIMEOUT);
+        this.leader = cluster.awaitLeader(TIMEOUT);
+    }
+
+    TestCluster cluster() {
+        return cluster;
+    }
+
+    VirtualNetwork network() {
+        return cluster.network();
+    }
+
+    DatabaseServer primary() {
+        return primary;
+    }
+
+    /** A random number from 0 to the given maximum. */
+    long randomUpTo(int max) {
+        return random.nextInt(max + 1);
+    }
+
+    /** The current primary. */
+    DatabaseServer currentPrimary() {
+        return cluster.awaitPrimary(TIMEOUT);
+    }
+
+    /** All members but the primary. */
+    List<DatabaseServer> replicas() {
+        List<DatabaseServer> replicas = new ArrayList<>(cluster.databases().servers());
+        replicas.remove(primary);
+        return replicas;
+    }
+
+    /** A random replica. */
+    DatabaseServer randomReplica() {
+        List<DatabaseServer> replicas = replicas();
+        return replicas.get(random.nextInt(replicas.size()));
+    }
+
+    /** The leading master's name. */
+    String leader() {
+        return leader;
+    }
+
+    ChildProcess leaderProcess() {
+        return cluster.master(leader);
+    }
+
+    List<ChildProcess> masters() {
+        return cluster.masterNames().stream().map(cluster::master).toList();
+    }
+
+    VirtualNetwork.Node host(DatabaseServer server) {
+        return cluster.node(server.name());
+    }
+
+    VirtualNetwork.Node leaderHost() {
+        return cluster.node(leader);
+    }
+
+    List<VirtualNetwork.Node> masterHosts() {
+        return cluster.masterNames().stream().map(cluster::node).toList();
+    }
+
+    /** The primary's host, and the host of its site's clients, which go on talking to the primary. */
+    List<VirtualNetwork.Node> primaryWithClients() {
+        return List.of(host(primary), cluster.clientHost(cluster.siteOf(primary)));
+    }
+
+    /**
+     * The hosts of the servers and clients in the primary's site, and the leader's host. The leader is the only master among them, so
+     * the other masters are a majority.
+     */
+    List<VirtualNetwork.Node> primarySiteWithLeader() {
+        List<VirtualNetwork.Node> side = new ArrayList<>(cluster.siteHosts(cluster.siteOf(primary)));
+        side.removeAll(masterHosts());
+        side.add(leaderHost());
+        return side;
+    }
+
+    /** Every host that has to do with the group and isn't on the given side. */
+    List<VirtualNetwork.Node> hostsExcept(List<VirtualNetwork.Node> side) {
+        List<VirtualNetwork.Node> others = new ArrayList<>();
+        for (String site : List.of("north", "south", "west")) {
+            others.addAll(cluster.siteHosts(site));
+        }
+        others.removeAll(side);
+        return others;
+    }
+
+    /** True if the group's durability allows a promotion with the given number of sealed replicas: see {@code docs/guarantees.md}. */
+    boolean canPromote(int sealedReplicas) {
+        if (!cluster.spec().engine().isSql()) {
+            return true;
+        }
+        int replicas = cluster.spec().members() - 1;
+        int requiredAcks = cluster.spec().engine() == TestClusterSpec.Engine.MYSQL ? (replicas + 1) / 2 : 1;
+        return sealedReplicas >= replicas - requiredAcks + 1;
+    }
+
+    /** Lets the fault last. */
+    static void sleep(long millis) {
+        sleepUntil(System.nanoTime() + millis * 1_000_000L);
+    }
+
+    /** Lets the fault last until a moment of {@link System#nanoTime}. */
+    static void sleepUntil(long deadline) {
+        while (System.nanoTime() - deadline < 0) {
+            LockSupport.parkNanos(deadline - System.nanoTime());
+        }
+    }
+}

@@ -1,0 +1,450 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Random;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.HistoryChecker;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One story, played once on a whole arena with clients at work in both sites, and judged by what the clients saw. Afterwards the
+ * arena is whole again, unless the result says otherwise. One thread.
+ */
+public final class FaultScenarioRunner {
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+    private static final Duration GRACE_PERIOD = Duration.ofSeconds(30);
+    /** The lag of a replica on a busy machine. */
+    private static final long LAG_MILLIS = 500;
+
+    private static final long POLL_NANOS = 100_000_000;
+
+    /**
+     * The result of a round. Times are in ms.
+     *
+     * @param violations the violations, as sentences; empty if everything held
+     * @param outageMillis the longest time without any acknowledged write from the fault on
+     * @param maxClientOutageMillis the outage of the client that was worst off
+     * @param recoveryMillis the time from the end of the fault until the group was whole again; negative if it isn't whole
+     * @param writes what became of the writes
+     * @param reads what the reads found
+     * @param roles the primary and the leader before the fault
+     * @param switchSummary what the arbiter did
+     * @param notes further remarks
+     */
+    public record Result(
+            TestClusterSpec.Engine engine,
+            FaultScenario scenario,
+            List<String> violations,
+            double outageMillis,
+            double maxClientOutageMillis,
+            double recoveryMillis,
+            Writes writes,
+            Reads reads,
+            String roles,
+            String switchSummary,
+            List<String> notes) {
+        public Result {
+            violations = List.copyOf(violations);
+            notes = List.copyOf(notes);
+        }
+
+        /**
+         * What became of the writes.
+         *
+         * @param acknowledged the acknowledged writes of all clients
+         * @param lost the acknowledged writes that are missing on the last primary
+         * @param lostMillis see {@link HistoryChecker.CheckResult#lostMillis}
+         * @param twoWritersMillis for how long a former primary went on acknowledging, as clients can prove it
+         */
+        record Writes(int acknowledged, int lost, double lostMillis, double twoWritersMillis) {}
+
+        /**
+         * What the reads found.
+         *
+         * @param stale the stale reads, which found less than had been seen before
+         * @param total the reads of all clients
+         * @param maxStalenessMillis the age of the stalest read
+         */
+        record Reads(int stale, int total, double maxStalenessMillis) {}
+
+        private Result withViolation(String message) {
+            List<String> all = new ArrayList<>(violations);
+            all.add(message);
+            return new Result(
+                    engine,
+                    scenario,
+                    all,
+                    outageMillis,
+                    maxClientOutageMillis,
+                    recoveryMillis,
+                    writes,
+                    reads,
+                    roles,
+                    switchSummary,
+                    notes);
+        }
+
+        /** The result as one line. */
+        public String summary() {
+            return String.format(
+                    Locale.ROOT,
+                    "%-7s %-26s %-6s outage %5.0f ms (longest %5.0f), whole after %5.0f ms, acknowledged %5d, lost %d (%.0f ms), two writers %.0f ms,"
+                            + " reads back %d of %d (%.0f ms); %s: %s",
+                    engine.label(),
+                    scenario.name(),
+                    violations.isEmpty() ? "ok" : "BROKEN",
+                    outageMillis,
+                    maxClientOutageMillis,
+                    recoveryMillis,
+                    writes.acknowledged(),
+                    writes.lost(),
+                    writes.lostMillis(),
+                    writes.twoWritersMillis(),
+                    reads.stale(),
+                    reads.total(),
+                    reads.maxStalenessMillis(),
+                    roles,
+                    switchSummary);
+        }
+    }
+
+    private final TestCluster cluster;
+    private final FaultScenario scenario;
+    private final Random random;
+    private final List<String> violations = new ArrayList<>();
+    private final List<String> notes = new ArrayList<>();
+    private final SiteClients clients;
+    private String roles = "nothing was struck";
+    private long faultNanos;
+    private double recoveryMillis = -1;
+    private FaultScenario.Expected expected = FaultScenario.Expected.EITHER;
+    private @Nullable GroupView before;
+    private @Nullable GroupView duringFault;
+
+    private FaultScenarioRunner(TestCluster cluster, FaultScenario scenario, Random random, SiteClients clients) {
+        this.cluster = cluster;
+        this.scenario = scenario;
+        this.random = random;
+        this.clients = clients;
+    }
+
+    /**
+     * Plays one round.
+     *
+     * @param random picks what the story leaves to chance
+     * @param firstId the clients' first number; they take {@link SiteClients#IDS_PER_RUN} numbers
+     */
+    public static Result run(TestCluster cluster, FaultScenario scenario, Random random, long firstId)
+            throws IOException {
+        cluster.recover(TIMEOUT);
+        FaultScenario.Fixture fixture = scenario.setup().prepare(cluster, random);
+        SiteClients clients = SiteClients.start(cluster, firstId);
+        FaultScenarioRunner runner = new FaultScenarioRunner(cluster, scenario, random, clients);
+        try (clients) {
+            runner.injectAndRecover(fixture.injection());
+        }
+        Result result = runner.checkResults();
+        try {
+            fixture.teardown().undo();
+        } catch (IOException | IllegalStateException e) {
+            return result.withViolation("the preparation can't be taken back: " + e.getMessage());
+        }
+        return result;
+    }
+
+    private void injectAndRecover(FaultScenario.Injection injection) {
+        try {
+            clients.awaitStarted(TIMEOUT);
+            FaultContext context = new FaultContext(cluster, random);
+            before = cluster.api().group(TestCluster.GROUP);
+            expected = scenario.expectation().of(context);
+            roles = context.primary().name() + " under " + context.leader();
+            notes.add("struck at " + Instant.now() + ", " + roles);
+            faultNanos = System.nanoTime();
+            FaultScenario.Undo undo = injection.inject(context);
+            try {
+                FaultContext.sleep(1_000L * scenario.seconds());
+                duringFault = expected == FaultScenario.Expected.NO_SWITCH_DURING_FAULT
+                        ? cluster.api().group(TestCluster.GROUP)
+                        : null;
+            } finally {
+                undo.undo();
+            }
+            notes.add("over at " + Instant.now());
+            long healedNanos = System.nanoTime();
+            boolean clientsRunning = recover(healedNanos);
+            recoveryMillis = (System.nanoTime() - healedNanos) / 1e6;
+            if (clientsRunning) {
+                clients.awaitMoreWrites(TIMEOUT);
+            }
+        } catch (IOException | DataClient.Failure | IllegalStateException e) {
+            violations.add(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /**
+     * Starts servers that have ended, as a service manager does, and rebuilds members that are kept away for data that only they have.
+     * On a busy machine a member never catches up while the clients go on, so they are stopped after a while. Returns true if the
+     * clients still work.
+     */
+    private boolean recover(long healedNanos) throws IOException {
+        boolean clientsRunning = true;
+        Set<String> rebuilt = new HashSet<>();
+        while (true) {
+            if (clientsRunning
+                    && System.nanoTime() - healedNanos > GRACE_PERIOD.toNanos()
+                    && clients.allWroteSince(healedNanos)) {
+                notes.add("the clients were stopped " + GRACE_PERIOD.toSeconds()
+                        + " s after the fault, so that all members catch up");
+                clients.close();
+                clientsRunning = false;
+            }
+            for (DatabaseServer server : cluster.databases().servers()) {
+                if (!server.isAlive()) {
+                    notes.add(server.name() + " had been killed and is started again");
+                    server.restart();
+                }
+            }
+            GroupView group = cluster.api().group(TestCluster.GROUP);
+            if (group != null) {
+                if (ArbiterApi.isRecovered(group, cluster.spec().members())) {
+                    return clientsRunning;
+                }
+                for (MemberView member : group.members()) {
+                    if (ArbiterApi.needsRebuild(member) && rebuilt.add(member.name())) {
+                        rebuild(member.name());
+                    }
+                }
+            }
+            if (System.nanoTime() - healedNanos > TIMEOUT.toNanos()) {
+                throw new IllegalStateException("the group isn't whole " + TIMEOUT.toSeconds() + " s after the fault: "
+                        + (group == null ? "no leader knows it" : group));
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    private void rebuild(String member) throws IOException {
+        notes.add(member + " held writes that nobody acknowledged and was rebuilt");
+        cluster.rebuild(member);
+    }
+
+    private Result checkResults() {
+        checkProcessesAlive();
+        List<SwitchView> switches = switches();
+        List<HostPort> primaries = new ArrayList<>();
+        GroupView initial = before;
+        if (initial != null) {
+            primaries.add(cluster.database(initial.primary()).address());
+            switches.forEach(s -> primaries.add(cluster.database(s.to()).address()));
+            expectSwitches(switches.size(), initial.epoch());
+        }
+        HistoryChecker.CheckResult checkResult = HistoryChecker.check(
+                primaries,
+                clients.acks(),
+                clients.writers(),
+                clients.reads(),
+                storedIds(),
+                cluster.spec().engine().isSql());
+        checkLostWrites(checkResult);
+        checkResult.splitBrainWrites().stream()
+                .limit(10)
+                .forEach(s -> violations.add("two writers: " + s.write() + " after " + s.newPrimaryAck()));
+        checkStaleReads(checkResult);
+        return new Result(
+                cluster.spec().engine(),
+                scenario,
+                violations,
+                clients.outageMillis(faultNanos),
+                clients.maxClientOutageMillis(faultNanos),
+                recoveryMillis,
+                new Result.Writes(
+                        checkResult.acknowledged(),
+                        checkResult.lost().size(),
+                        checkResult.lostMillis(),
+                        checkResult.twoWritersMillis()),
+                new Result.Reads(
+                        checkResult.staleReads().size(), clients.reads().size(), checkResult.maxStalenessMillis()),
+                roles,
+                describe(switches),
+                notes);
+    }
+
+    /** Checks that all masters and agents run. Only a story ends one of them, and that story has started it again. */
+    private void checkProcessesAlive() {
+        for (String master : cluster.masterNames()) {
+            if (!cluster.master(master).isAlive()) {
+                violations.add("master " + master + " ended by itself");
+            }
+        }
+        for (DatabaseServer server : cluster.databases().servers()) {
+            if (!cluster.agent(server.name()).isAlive()) {
+                violations.add("the agent of " + server.name() + " ended by itself");
+            }
+        }
+    }
+
+    private List<SwitchView> switches() {
+        GroupView initial = before;
+        return cluster.api().switches(TestCluster.GROUP).stream()
+                .filter(s -> initial != null && s.epoch() > initial.epoch())
+                .filter(s -> !s.to().isEmpty() && !s.outcome().equals("abandoned"))
+                .sorted(Comparator.comparingLong(SwitchView::epoch))
+                .toList();
+    }
+
+    private void expectSwitches(int switches, long epoch) {
+        switch (expected) {
+            case SWITCH -> {
+                if (switches == 0) {
+                    violations.add("no switch was made (expected one)");
+                }
+            }
+            case NO_SWITCH -> {
+                if (switches > 0) {
+                    violations.add("a switch was made (expected none)");
+                }
+            }
+            case NO_SWITCH_DURING_FAULT -> {
+                GroupView view = duringFault;
+                if (view == null || view.epoch() != epoch) {
+                    violations.add("a switch was made before the fault was over (expected none)");
+                }
+            }
+            case EITHER -> {}
+        }
+    }
+
+    /**
+     * Judges the lost writes. A server that acknowledges before a replica has the write may lose the writes of its last moments. These
+     * moments last only while it has a lease and the others don't hear it. A client that waits for a replica loses nothing that a
+     * reachable replica has.
+     */
+    private void checkLostWrites(HistoryChecker.CheckResult checkResult) {
+        boolean lossless = cluster.spec().engine().isSql();
+        SortedSet<Long> forbiddenLosses = new TreeSet<>(checkResult.lost());
+        if (!lossless) {
+            forbiddenLosses.removeIf(id -> scenario.hidesReplica() || !clients.waitedForReplica(id));
+        }
+        if (!forbiddenLosses.isEmpty()) {
+            violations.add(forbiddenLosses.size() + " acknowledged writes are missing on the last primary, from "
+                    + forbiddenLosses.first() + " to " + forbiddenLosses.last());
+        }
+        long maxLossMillis = timing().leaseMillis() + LAG_MILLIS;
+        if (!lossless && checkResult.lostMillis() > maxLossMillis) {
+            violations.add(String.format(
+                    Locale.ROOT,
+                    "of %d lost writes the oldest was acknowledged %.0f ms before its server's last (must be at most %d)",
+                    checkResult.lost().size(),
+                    checkResult.lostMillis(),
+                    maxLossMillis));
+        }
+    }
+
+    private Timing timing() {
+        return Timing.Profile.valueOf(cluster.spec().profile().toUpperCase(Locale.ROOT))
+                .timing();
+    }
+
+    /**
+     * Judges the stale reads. A former primary that the others can't reach answers reads until its lease is over. If it answers for
+     * longer, it isn't fenced.
+     */
+    private void checkStaleReads(HistoryChecker.CheckResult checkResult) {
+        long maxStaleMillis = 2L * timing().leaseMillis();
+        checkResult.staleReads().stream()
+                .filter(r -> r.staleMillis() > maxStaleMillis)
+                .limit(10)
+                .forEach(r -> violations.add(String.format(
+                        Locale.ROOT,
+                        "a read of %s found %d where %d had been seen; it was %.0f ms old (must be at most %d)",
+                        r.read().server(),
+                        r.found(),
+                        r.expected(),
+                        r.staleMillis(),
+                        maxStaleMillis)));
+    }
+
+    /** The numbers of this round that the last primary holds. Also reports any other member that doesn't hold the same data. */
+    private Set<Long> storedIds() {
+        Set<Long> ids = new HashSet<>();
+        try {
+            DatabaseServer finalPrimary = cluster.awaitPrimary(TIMEOUT);
+            ids.addAll(client().storedIds(finalPrimary, clients.writers().get(0).first()));
+            for (DatabaseServer server : cluster.databases().servers()) {
+                awaitSameData(finalPrimary, server);
+            }
+        } catch (IOException | IllegalStateException e) {
+            violations.add("what the members hold in the end can't be seen: " + e.getMessage());
+        }
+        return ids;
+    }
+
+    private DataClient client() {
+        return cluster.dataClient();
+    }
+
+    private void awaitSameData(DatabaseServer primary, DatabaseServer server) throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (true) {
+            String expectedSummary = client().summary(primary);
+            String actualSummary = client().summary(server);
+            if (actualSummary.equals(expectedSummary)) {
+                return;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                violations.add(server.name() + " holds " + actualSummary + ", the primary " + primary.name() + " "
+                        + expectedSummary);
+                return;
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    private static String describe(List<SwitchView> switches) {
+        return switches.isEmpty()
+                ? "no switch"
+                : switches.stream()
+                        .map(s -> s.kind() + " " + s.from() + " -> " + s.to() + " ("
+                                + s.origin().trigger() + ", " + s.times().durationMillis() + " ms)")
+                        .collect(Collectors.joining(", "));
+    }
+
+    /** Copies logs and settings of a round to a directory, with all that is known of it. */
+    public static Path saveLogs(TestCluster cluster, Result result, Path directory) throws IOException {
+        TestCluster.saveLogs(cluster.spec().workDir(), directory);
+        StringBuilder text = new StringBuilder();
+        text.append(result.scenario().description())
+                .append('\n')
+                .append(result.summary())
+                .append("\n\nbroken:\n");
+        result.violations().forEach(b -> text.append(b).append('\n'));
+        text.append("\nnotes:\n");
+        result.notes().forEach(n -> text.append(n).append('\n'));
+        text.append("\nswitches:\n");
+        cluster.api().switches(TestCluster.GROUP).forEach(s -> text.append(s).append('\n'));
+        text.append("\ngroup:\n").append(cluster.api().group(TestCluster.GROUP)).append('\n');
+        Files.writeString(directory.resolve("round.txt"), text);
+        return directory;
+    }
+}

@@ -1,0 +1,566 @@
+package org.haarbiter.testkit.cluster;
+
+import static org.haarbiter.testkit.cluster.FaultScenario.Expected.EITHER;
+import static org.haarbiter.testkit.cluster.FaultScenario.Expected.NO_SWITCH;
+import static org.haarbiter.testkit.cluster.FaultScenario.Expected.NO_SWITCH_DURING_FAULT;
+import static org.haarbiter.testkit.cluster.FaultScenario.Expected.SWITCH;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.ConnectionHog;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.LoopbackDisk;
+import org.haarbiter.testkit.RedisServer;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.VirtualNetwork;
+import redis.clients.jedis.Jedis;
+
+/** The catalogue of stories. */
+public final class FaultScenarios {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int FLAPS = 3;
+    private static final int FLAP_MILLIS = 1_000;
+    private static final int DETECTION_MILLIS = 1_000;
+    private static final int LOSS_PERCENT = 20;
+    private static final Duration DELAY = Duration.ofMillis(100);
+    private static final Duration JITTER = Duration.ofMillis(20);
+    private static final int MAX_CONNECTIONS = 1_000;
+    private static final int LOW_MAX_CLIENTS = 100;
+    private static final int SECOND_KILL_MILLIS = 100;
+    private static final int RESYNC_KEYS = 1_000;
+    private static final int RESYNC_MICROS = 5_000_000;
+    private static final long POLL_NANOS = 2_000_000;
+    private static final Set<TestClusterSpec.Engine> SQL =
+            EnumSet.of(TestClusterSpec.Engine.MYSQL, TestClusterSpec.Engine.MARIADB);
+    private static final Set<TestClusterSpec.Engine> REDIS = EnumSet.of(TestClusterSpec.Engine.REDIS);
+    private static final int CLOCK_SECONDS = 3;
+    private static final long HOUR_SECONDS = 3_600;
+    private static final int DISK_SECONDS = 8;
+    private static final int DISK_MEGABYTES = 600;
+
+    /** All stories, in the order in which they are listed. */
+    public static final List<FaultScenario> ALL = List.of(
+            FaultScenario.of(
+                    "kill-primary", 2, FaultScenarios::killPrimary, s -> SWITCH, "the primary's server is killed"),
+            FaultScenario.of(
+                            "kill-primary-and-replica",
+                            2,
+                            FaultScenarios::killPrimaryAndReplica,
+                            s -> s.canPromote(s.replicas().size() - 1) ? SWITCH : EITHER,
+                            "the primary's server is killed, and a replica's within 100 ms")
+                    .hidingReplica(),
+            FaultScenario.of(
+                            "kill-primary-while-copying",
+                            2,
+                            FaultScenarios::prepareKillDuringResync,
+                            s -> SWITCH,
+                            "the primary's server is killed while a replica that had lost everything takes a copy from it")
+                    .onlyFor(REDIS),
+            FaultScenario.of(
+                            "restart-primary-empty",
+                            0,
+                            s -> {
+                                s.primary().startEmpty();
+                                return () -> {};
+                            },
+                            s -> SWITCH,
+                            "the primary's server is killed and an empty one started in its place at once")
+                    .onlyFor(REDIS),
+            FaultScenario.of(
+                            "restart-primary-older",
+                            0,
+                            FaultScenarios::prepareOldSnapshot,
+                            s -> SWITCH,
+                            "the primary's server is killed and started again at once with an older snapshot")
+                    .onlyFor(REDIS),
+            FaultScenario.of(
+                    "stop-primary", 5, FaultScenarios::freezePrimary, s -> SWITCH, "the primary's server is stopped"),
+            FaultScenario.of(
+                    "cut-primary",
+                    5,
+                    s -> partition(s, s.primaryWithClients(), s.hostsExcept(s.primaryWithClients())),
+                    s -> SWITCH,
+                    "the primary's host, with a client, is cut off from everybody else"),
+            FaultScenario.of(
+                    "primary-without-masters",
+                    5,
+                    s -> partition(s, List.of(s.host(s.primary())), s.masterHosts()),
+                    s -> NO_SWITCH,
+                    "the primary's host is cut off from the masters only"),
+            FaultScenario.of(
+                    "primary-mute",
+                    5,
+                    s -> {
+                        s.network().partitionOneWay(s.primaryWithClients(), s.hostsExcept(s.primaryWithClients()));
+                        return s.network()::healAll;
+                    },
+                    s -> SWITCH,
+                    "what the primary's host sends is lost, but for a client beside it"),
+            FaultScenario.of(
+                    "primary-deaf",
+                    5,
+                    s -> {
+                        s.network().partitionOneWay(s.hostsExcept(s.primaryWithClients()), s.primaryWithClients());
+                        return s.network()::healAll;
+                    },
+                    s -> SWITCH,
+                    "what is sent to the primary's host is lost, but from a client beside it"),
+            FaultScenario.of(
+                            "cut-site",
+                            6,
+                            s -> {
+                                List<VirtualNetwork.Node> side = s.primarySiteWithLeader();
+                                return partition(s, side, s.hostsExcept(side));
+                            },
+                            // Without a proof it waits; a primary that had to be killed is opened again under a new
+                            // epoch.
+                            s -> s.canPromote(replicasInOtherSites(s)) ? SWITCH : EITHER,
+                            "the servers and clients of the primary's site, with the leader, are cut off from the others")
+                    .hidingReplica(),
+            FaultScenario.of(
+                    "stop-agent",
+                    5,
+                    s -> freeze(s.cluster().agent(s.primary().name())),
+                    s -> NO_SWITCH_DURING_FAULT,
+                    "the primary's agent is stopped, its server runs on"),
+            FaultScenario.of(
+                    "kill-agent",
+                    3,
+                    s -> kill(List.of(s.cluster().agent(s.primary().name()))),
+                    s -> NO_SWITCH_DURING_FAULT,
+                    "the primary's agent is killed, its server runs on"),
+            FaultScenario.of(
+                    "restart-primary",
+                    0,
+                    FaultScenarios::restartPrimary,
+                    s -> SWITCH,
+                    "the primary's server is killed and started again at once"),
+            FaultScenario.of(
+                    "flapping-primary",
+                    0,
+                    FaultScenarios::flapPrimary,
+                    s -> SWITCH,
+                    "whoever is primary is killed and started again, three times in a row"),
+            FaultScenario.of(
+                    "flapping-replica",
+                    0,
+                    FaultScenarios::flapReplica,
+                    s -> NO_SWITCH,
+                    "a replica's server is killed and started again, three times in a row"),
+            FaultScenario.of(
+                    "kill-replica",
+                    4,
+                    s -> {
+                        DatabaseServer replica = s.randomReplica();
+                        replica.kill9();
+                        return replica::restart;
+                    },
+                    s -> NO_SWITCH,
+                    "a replica's server is killed"),
+            FaultScenario.of(
+                    "cut-replica",
+                    4,
+                    s -> cut(s, s.host(s.randomReplica())),
+                    s -> NO_SWITCH,
+                    "a replica's host is cut off from everybody"),
+            FaultScenario.of(
+                    "cut-leader",
+                    4,
+                    s -> cut(s, s.leaderHost()),
+                    s -> NO_SWITCH,
+                    "the leader's host is cut off from everybody"),
+            FaultScenario.of(
+                    "kill-leader-and-primary",
+                    2,
+                    FaultScenarios::killLeaderAndPrimary,
+                    s -> SWITCH,
+                    "the leader and the primary's server are killed together"),
+            FaultScenario.of(
+                    "restart-masters",
+                    0,
+                    s -> kill(s.masters()),
+                    s -> NO_SWITCH,
+                    "all masters are killed and started again at once"),
+            FaultScenario.of("kill-masters", 6, s -> kill(s.masters()), s -> NO_SWITCH, "all masters are killed"),
+            FaultScenario.of(
+                    "lossy-primary",
+                    5,
+                    s -> {
+                        s.network().dropPackets(s.host(s.primary()), LOSS_PERCENT);
+                        return () -> s.network().heal(s.host(s.primary()));
+                    },
+                    s -> EITHER,
+                    "a fifth of all packets from and to the primary's host is lost"),
+            FaultScenario.of(
+                    "slow-links",
+                    6,
+                    s -> {
+                        s.network().delay(s.host(s.primary()), DELAY, JITTER);
+                        return () -> s.network().heal(s.host(s.primary()));
+                    },
+                    s -> EITHER,
+                    "everything from and to the primary's host takes 80 to 120 ms longer, each way"),
+            FaultScenario.of(
+                    "crowded-primary",
+                    4,
+                    FaultScenarios::exhaustConnections,
+                    s -> NO_SWITCH,
+                    "a client takes every connection that the primary's server has"),
+            agentClockJump(
+                    "agent-clock-forward",
+                    HOUR_SECONDS,
+                    "the clock of the primary's agent jumps an hour forward, and back"),
+            agentClockJump(
+                    "agent-clock-back",
+                    -HOUR_SECONDS,
+                    "the clock of the primary's agent jumps an hour back, and forward"),
+            leaderClockJump("leader-clock-forward", HOUR_SECONDS, "the leader's clock jumps an hour forward, and back"),
+            leaderClockJump("leader-clock-back", -HOUR_SECONDS, "the leader's clock jumps an hour back, and forward"),
+            primaryDiskFault(
+                    "hanging-disk",
+                    d -> {
+                        d.hang(DISK_SECONDS);
+                        return () -> {};
+                    },
+                    s -> SWITCH,
+                    "the disk of the primary's server hangs: writes wait, reads don't"),
+            primaryDiskFault(
+                    "slow-disk",
+                    d -> {
+                        d.slow(DISK_SECONDS);
+                        return () -> {};
+                    },
+                    s -> EITHER,
+                    "the disk of the primary's server stands still for three quarters of the time"),
+            primaryDiskFault(
+                            "full-disk",
+                            FaultScenarios::fill,
+                            s -> NO_SWITCH,
+                            "the disk of the primary's server is full")
+                    .optIn(),
+            FaultScenario.of(
+                            "part-sites",
+                            43,
+                            s -> partition(
+                                    s,
+                                    s.cluster().siteHosts("north"),
+                                    s.cluster().siteHosts("south")),
+                            s -> EITHER,
+                            "north and south don't hear each other for 43 s; west hears both")
+                    .hidingReplica()
+                    .optIn());
+
+    private FaultScenarios() {}
+
+    /** The story of that name. */
+    public static FaultScenario named(String name) {
+        return ALL.stream()
+                .filter(s -> s.name().equals(name))
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException("no story '" + name + "' (must be one of "
+                        + ALL.stream().map(FaultScenario::name).toList() + ")"));
+    }
+
+    /**
+     * A story in which the wall clock of the primary's agent jumps. No jump causes a switch: leases and silence are counted on the
+     * monotonic clock.
+     */
+    private static FaultScenario agentClockJump(String name, long jumpSeconds, String description) {
+        return FaultScenario.of(
+                name,
+                CLOCK_SECONDS,
+                (cluster, random) -> {
+                    String server = cluster.awaitPrimary(TIMEOUT).name();
+                    WallClock clock = new WallClock(cluster.spec().workDir().resolve("clock-" + server));
+                    cluster.restartAgent(server, clock.environment());
+                    makePrimary(cluster, server);
+                    return new FaultScenario.Fixture(s -> setClock(clock, jumpSeconds), () -> {
+                        cluster.restartAgent(server, List.of());
+                        awaitRecovered(cluster);
+                    });
+                },
+                s -> NO_SWITCH,
+                description);
+    }
+
+    /**
+     * A story in which the leader's wall clock jumps. Each master gets a clock, since the leader after all restarts isn't known in
+     * advance.
+     */
+    private static FaultScenario leaderClockJump(String name, long jumpSeconds, String description) {
+        return FaultScenario.of(
+                name,
+                CLOCK_SECONDS,
+                (cluster, random) -> {
+                    Map<String, WallClock> clocks = new TreeMap<>();
+                    for (String master : cluster.masterNames()) {
+                        WallClock clock = new WallClock(cluster.spec().workDir().resolve("clock-" + master));
+                        clocks.put(master, clock);
+                        cluster.restartMaster(master, clock.environment());
+                    }
+                    awaitRecovered(cluster);
+                    return new FaultScenario.Fixture(
+                            s -> setClock(Objects.requireNonNull(clocks.get(s.leader())), jumpSeconds), () -> {
+                                for (String master : cluster.masterNames()) {
+                                    cluster.restartMaster(master, List.of());
+                                }
+                                awaitRecovered(cluster);
+                            });
+                },
+                s -> NO_SWITCH,
+                description);
+    }
+
+    private static FaultScenario.Undo setClock(WallClock clock, long jumpSeconds) throws IOException {
+        clock.set(jumpSeconds);
+        return () -> clock.set(0);
+    }
+
+    private interface DiskFault {
+        FaultScenario.Undo inject(LoopbackDisk disk) throws IOException;
+    }
+
+    private static FaultScenario.Undo fill(LoopbackDisk disk) throws IOException {
+        disk.fill();
+        return disk::freeSpace;
+    }
+
+    /** A story of a fault on the primary's disk. A replica gets a disk of its own, and is then made primary. */
+    private static FaultScenario primaryDiskFault(
+            String name, DiskFault fault, FaultScenario.Expectation expectation, String description) {
+        return FaultScenario.of(
+                        name,
+                        DISK_SECONDS,
+                        (cluster, random) -> {
+                            List<DatabaseServer> replicas = new FaultContext(cluster, random).replicas();
+                            DatabaseServer server = replicas.get(random.nextInt(replicas.size()));
+                            LoopbackDisk disk = whileDown(
+                                    cluster, server, () -> LoopbackDisk.mountAt(server.dataDir(), DISK_MEGABYTES));
+                            makePrimary(cluster, server.name());
+                            return new FaultScenario.Fixture(
+                                    s -> fault.inject(disk),
+                                    () -> whileDown(cluster, server, () -> {
+                                        disk.close();
+                                        return disk;
+                                    }));
+                        },
+                        expectation,
+                        description)
+                .onlyFor(SQL);
+    }
+
+    private interface DiskChange {
+        LoopbackDisk apply() throws IOException;
+    }
+
+    /**
+     * Changes a server's disk while the server is down. The agent is down too: it has a file open on the disk, and its own view of the
+     * mounts.
+     */
+    private static LoopbackDisk whileDown(TestCluster cluster, DatabaseServer server, DiskChange change)
+            throws IOException {
+        cluster.agent(server.name()).close();
+        server.terminate();
+        server.awaitExit(TIMEOUT);
+        LoopbackDisk disk = change.apply();
+        server.start();
+        cluster.agent(server.name()).start();
+        awaitRecovered(cluster);
+        return disk;
+    }
+
+    /** Waits until the group is whole, after a pause in which a process that was just restarted can be missed. */
+    private static void awaitRecovered(TestCluster cluster) {
+        FaultContext.sleep(DETECTION_MILLIS);
+        cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), TIMEOUT);
+    }
+
+    private static void makePrimary(TestCluster cluster, String server) throws IOException {
+        awaitRecovered(cluster);
+        if (!cluster.awaitPrimary(TIMEOUT).name().equals(server)) {
+            cluster.switchOver(server, "a fault is to meet it");
+        }
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "is whole with " + server + " as primary",
+                        TIMEOUT,
+                        g -> g.primary().equals(server)
+                                && ArbiterApi.isRecovered(g, cluster.spec().members()));
+    }
+
+    private static FaultScenario.Undo killLeaderAndPrimary(FaultContext context) {
+        FaultScenario.Undo leader = kill(List.of(context.leaderProcess()));
+        FaultScenario.Undo primary = killPrimary(context);
+        return () -> {
+            leader.undo();
+            primary.undo();
+        };
+    }
+
+    private static FaultScenario.Undo killPrimary(FaultContext context) {
+        DatabaseServer server = context.primary();
+        server.kill9();
+        return server::restart;
+    }
+
+    private static FaultScenario.Undo killPrimaryAndReplica(FaultContext context) {
+        DatabaseServer replica = context.randomReplica();
+        FaultScenario.Undo primary = killPrimary(context);
+        FaultContext.sleep(context.randomUpTo(SECOND_KILL_MILLIS));
+        replica.kill9();
+        return () -> {
+            primary.undo();
+            replica.restart();
+        };
+    }
+
+    /**
+     * Prepares a kill of the primary while a replica copies from it. The copy takes some seconds, since the primary is told to slow it
+     * down.
+     */
+    private static FaultScenario.Fixture prepareKillDuringResync(TestCluster cluster, Random random)
+            throws IOException {
+        FaultContext context = new FaultContext(cluster, random);
+        RedisServer primary = (RedisServer) context.primary();
+        RedisServer replica = (RedisServer) context.randomReplica();
+        try (Jedis root = primary.connect(TestAccount.ROOT)) {
+            for (int i = 0; i < RESYNC_KEYS; i++) {
+                root.set("copied:" + i, "1");
+            }
+        }
+        cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), TIMEOUT);
+        return new FaultScenario.Fixture(
+                s -> {
+                    primary.configSet("rdb-key-save-delay", Integer.toString(RESYNC_MICROS / RESYNC_KEYS));
+                    replica.startEmpty();
+                    awaitResync(primary);
+                    return killPrimary(s);
+                },
+                () -> {});
+    }
+
+    private static void awaitResync(RedisServer primary) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        try (Jedis root = primary.connect(TestAccount.ROOT)) {
+            while (!root.info("persistence").contains("rdb_bgsave_in_progress:1")) {
+                if (System.nanoTime() - deadline > 0) {
+                    throw new IllegalStateException(
+                            "nobody takes a copy from " + primary.name() + " within " + TIMEOUT.toSeconds() + " s");
+                }
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+        }
+    }
+
+    /**
+     * Prepares a restart of the primary from an old snapshot. A replica keeps the last copy that it was given. A primary that never was
+     * a replica has nothing on disk without this step.
+     */
+    private static FaultScenario.Fixture prepareOldSnapshot(TestCluster cluster, Random random) throws IOException {
+        RedisServer primary = (RedisServer) new FaultContext(cluster, random).primary();
+        try (Jedis root = primary.connect(TestAccount.ROOT)) {
+            root.save();
+        }
+        return new FaultScenario.Fixture(
+                FaultScenarios::restartPrimary,
+                () -> Files.deleteIfExists(primary.dataDir().resolve("dump.rdb")));
+    }
+
+    private static FaultScenario.Undo exhaustConnections(FaultContext context) throws IOException, DataClient.Failure {
+        FaultScenario.Undo restoreLimit =
+                context.primary() instanceof RedisServer redis ? lowerMaxClients(redis) : () -> {};
+        ConnectionHog hog = ConnectionHog.open(
+                context.cluster().dataClient(),
+                context.primary().address(),
+                MAX_CONNECTIONS,
+                context.cluster().clientHost("south"));
+        return () -> {
+            hog.close();
+            restoreLimit.undo();
+        };
+    }
+
+    private static FaultScenario.Undo lowerMaxClients(RedisServer server) {
+        String before = server.configGet("maxclients");
+        server.configSet("maxclients", Integer.toString(LOW_MAX_CLIENTS));
+        return () -> server.configSet("maxclients", before);
+    }
+
+    private static FaultScenario.Undo freezePrimary(FaultContext context) {
+        DatabaseServer server = context.primary();
+        server.freeze();
+        return server::thaw;
+    }
+
+    private static FaultScenario.Undo restartPrimary(FaultContext context) throws IOException {
+        context.primary().restart();
+        return () -> {};
+    }
+
+    private static FaultScenario.Undo flapPrimary(FaultContext context) throws IOException {
+        for (int i = 0; i < FLAPS; i++) {
+            flap(context.currentPrimary());
+        }
+        return () -> {};
+    }
+
+    private static FaultScenario.Undo flapReplica(FaultContext context) throws IOException {
+        DatabaseServer server = context.randomReplica();
+        for (int i = 0; i < FLAPS; i++) {
+            flap(server);
+        }
+        return () -> {};
+    }
+
+    private static void flap(DatabaseServer server) throws IOException {
+        server.kill9();
+        FaultContext.sleep(FLAP_MILLIS);
+        server.restart();
+        FaultContext.sleep(FLAP_MILLIS);
+    }
+
+    private static FaultScenario.Undo cut(FaultContext context, VirtualNetwork.Node host) throws IOException {
+        context.network().cut(host);
+        return () -> context.network().heal(host);
+    }
+
+    private static FaultScenario.Undo partition(
+            FaultContext context, List<VirtualNetwork.Node> side, List<VirtualNetwork.Node> others) throws IOException {
+        context.network().partition(side, others);
+        return () -> context.network().healAll();
+    }
+
+    private static FaultScenario.Undo freeze(ChildProcess process) {
+        process.freeze();
+        return process::thaw;
+    }
+
+    private static FaultScenario.Undo kill(List<ChildProcess> processes) {
+        processes.forEach(ChildProcess::kill9);
+        return () -> {
+            for (ChildProcess process : processes) {
+                process.awaitExit(TIMEOUT);
+                process.start();
+            }
+        };
+    }
+
+    private static int replicasInOtherSites(FaultContext context) {
+        List<VirtualNetwork.Node> side = context.primarySiteWithLeader();
+        return (int) context.replicas().stream()
+                .filter(r -> !side.contains(context.host(r)))
+                .count();
+    }
+}

@@ -1,0 +1,38 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Runs {@code hactl} as a user would. */
+public final class HactlRunner {
+    private HactlRunner() {}
+
+    /** Runs hactl and lets its output through; returns its exit code. */
+    public static int run(TestCluster cluster, String... arguments) throws IOException, InterruptedException {
+        return processBuilder(cluster, arguments).inheritIO().start().waitFor();
+    }
+
+    /** Runs hactl and keeps its output. */
+    public static CommandOutput capture(TestCluster cluster, String... arguments)
+            throws IOException, InterruptedException {
+        return CommandOutput.run(processBuilder(cluster, arguments));
+    }
+
+    /** Runs hactl like {@link #capture}, as an operator whom hactl finds behind a sudo. */
+    public static CommandOutput captureAs(String operator, TestCluster cluster, String... arguments)
+            throws IOException, InterruptedException {
+        ProcessBuilder command = processBuilder(cluster, arguments);
+        command.environment().put("SUDO_USER", operator);
+        return CommandOutput.run(command);
+    }
+
+    private static ProcessBuilder processBuilder(TestCluster cluster, String... arguments) {
+        List<String> command = new ArrayList<>(cluster.clientHost().commandPrefix());
+        command.add(TestCluster.launcher("hactl"));
+        command.addAll(List.of(arguments));
+        ProcessBuilder builder = new ProcessBuilder(command);
+        builder.environment().put("HA_MASTERS", cluster.api().addresses());
+        return builder;
+    }
+}

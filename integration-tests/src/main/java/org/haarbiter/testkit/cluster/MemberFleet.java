@@ -1,0 +1,504 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.Future;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.RocketMq;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.VirtualNetwork;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The member data path as a user runs it. An arbiter keeps two groups of MySQL servers for the members, and a group of Redis servers
+ * for each of two centres. It also keeps a group of two Elasticsearch clusters. RocketMQ stands between them; the service and the
+ * feed of the copies run too. Everything is on this machine. One thread.
+ */
+public final class MemberFleet implements AutoCloseable {
+    /** The number of servers in each group. */
+    static final int SERVERS = 3;
+
+    /** The second MySQL group. It has the other half of the shards, and is never struck: half of the bindings need both groups. */
+    static final String SECOND_GROUP = "members-b";
+
+    /** The group of search clusters. */
+    public static final String SEARCH = "search";
+
+    /** A search cluster that the arbiter doesn't keep. It serves callers that must not hurt the other callers. */
+    public static final String MARKET = "market";
+
+    /** The copies that stand beside the members' servers. */
+    public enum Stores {
+        /** No copies, and no second group: bare clients of the only group should see the same outage as the service. */
+        NONE,
+        /** A cache in each centre, one search cluster without agents, and the stream that feeds them. */
+        ONE_CLUSTER,
+        /** A cache in each centre, two search clusters that the arbiter keeps, and the stream that feeds them. */
+        DEFAULTS,
+        /** The usual copies, and {@link #MARKET} as well. */
+        WITH_MARKET
+    }
+
+    private static final int SHARDS = 16;
+    private static final String SERVICE_ADDRESS = "127.0.0.1:18080";
+    private static final String PASSWORD = "lab-member";
+    private static final String INDEX = "members-1";
+    private static final String ALIAS = "members";
+    private static final int CLUSTERS = 2;
+    /** The programs' Java options. In a program that runs for a minute, the optimising compiler would cost more than it saves. */
+    private static final String JAVA_OPTIONS = "HA_ARBITER_JAVA_OPTIONS=-XX:TieredStopAtLevel=1";
+
+    private static final int WARM_UP_SECONDS = 8;
+
+    /** Searches a second that {@link #MARKET} may ask for. */
+    public static final int MARKET_RATE = 5;
+
+    /**
+     * Bindings a second. At rest the 40 processes take one processor. With 30 bindings a second, two processors were so busy that a
+     * request took seconds.
+     */
+    public static final int RATE = Math.min(100, 5 * Runtime.getRuntime().availableProcessors());
+
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    private final Path workDir;
+    private final Stores stores;
+    private final TestCluster cluster;
+    private final Map<String, ReplicatedGroup<? extends DatabaseServer>> caches = new TreeMap<>();
+    private final Path settings;
+    private final ChildProcess service;
+    private final ChildProcess consumer;
+    private @Nullable RocketMq brokers;
+    private List<ElasticsearchCluster> clusters = List.of();
+    private @Nullable ElasticsearchCluster market;
+
+    /**
+     * Starts the whole fleet in an empty directory, and waits until each group is whole and the service takes requests.
+     *
+     * @param layout the layout. If each server has a host of its own, so do the servers of the caches and the clusters. The service,
+     *     the stream and the clients run on a host that is never cut off
+     * @param progress is told of each part that is up
+     */
+    public MemberFleet(Path workDir, TestClusterSpec.Layout layout, Stores stores, Consumer<String> progress)
+            throws IOException, SQLException, InterruptedException {
+        this.workDir = workDir;
+        this.stores = stores;
+        this.settings = workDir.resolve("member.yaml");
+        this.cluster = TestCluster.open(new TestClusterSpec(
+                        TestClusterSpec.Engine.MYSQL,
+                        SERVERS,
+                        workDir,
+                        layout,
+                        3,
+                        "normal",
+                        "lossless",
+                        "redis: {durability: bounded}\n")
+                .withExtraHosts(Stream.of(hosts("north"), hosts("south"), servers(SECOND_GROUP))
+                        .flatMap(List::stream)
+                        .toList()));
+        this.service = newProcess("member", "serve");
+        this.consumer = newProcess("feed", "feed");
+        try {
+            start(progress);
+        } catch (IOException | SQLException | InterruptedException | RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    /** The hosts of a site's cache and search cluster. */
+    private static List<String> hosts(String site) {
+        List<String> hosts = new ArrayList<>(servers("cache-" + site));
+        hosts.add(SEARCH + (site.equals("north") ? "-1-1" : "-2-1"));
+        return hosts;
+    }
+
+    private static List<String> servers(String group) {
+        return IntStream.rangeClosed(1, TestCluster.EXTRA_GROUP_MEMBERS)
+                .mapToObj(i -> group + "-" + i)
+                .toList();
+    }
+
+    /** Lets a server of this site take the members' writes. */
+    public void movePrimaryTo(String site) throws IOException {
+        DatabaseServer target = cluster.databases().servers().stream()
+                .filter(server -> cluster.siteOf(server).equals(site))
+                .findFirst()
+                .orElseThrow();
+        cluster.switchOver(target.name(), "this site is to be lost");
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!cluster.api().awaitSteady(TestCluster.GROUP, TIMEOUT).equals(target.name())) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException(target.name() + " doesn't become the primary");
+            }
+            LockSupport.parkNanos(100_000_000);
+        }
+        cluster.recover(TIMEOUT);
+    }
+
+    /** Cuts a whole site off from everything else. Only in the layout of sites. */
+    public void cutSite(String site) throws IOException {
+        List<VirtualNetwork.Node> lost = cluster.siteHosts(site);
+        hosts(site).forEach(host -> lost.add(cluster.node(host)));
+        List<VirtualNetwork.Node> others = cluster.network().hosts();
+        others.removeAll(lost);
+        cluster.network().partition(lost, others);
+    }
+
+    private ChildProcess newProcess(String name, String command) {
+        return new ChildProcess(
+                name,
+                cluster.clientHost(),
+                List.of("env", JAVA_OPTIONS, TestCluster.launcher("member"), "--config", settings.toString(), command),
+                workDir.resolve(name + ".log"));
+    }
+
+    private void start(Consumer<String> progress) throws IOException, SQLException, InterruptedException {
+        List<? extends DatabaseServer> secondGroup = List.of();
+        if (stores != Stores.NONE) {
+            // What takes longest to start comes first: whatever runs already takes processor time from it.
+            clusters = cluster.startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
+            progress.accept("the search clusters run");
+            RocketMq rocketMq = new RocketMq(workDir.resolve("rocketmq"), cluster.clientHost());
+            brokers = rocketMq;
+            rocketMq.launch();
+            if (stores == Stores.WITH_MARKET) {
+                market = cluster.startClusters(MARKET, 4, 1).get(0);
+            }
+            secondGroup = cluster.addGroup(SECOND_GROUP, 9, TestClusterSpec.Engine.MYSQL)
+                    .servers();
+            for (String centre : List.of("north", "south")) {
+                caches.put(
+                        centre, cluster.addGroup("cache-" + centre, caches.size() + 1, TestClusterSpec.Engine.REDIS));
+            }
+            ChildProcess unused = rocketMq.awaitMaster();
+            progress.accept("the caches and the brokers run");
+        }
+        SqlServer primary = cluster.awaitSteady(TIMEOUT);
+        cluster.recover(TIMEOUT);
+        createAccount(primary);
+        if (!secondGroup.isEmpty()) {
+            cluster.api().awaitRecovered(SECOND_GROUP, SERVERS, TIMEOUT);
+            createAccount((SqlServer) primaryOf(SECOND_GROUP, secondGroup));
+        }
+        writeSettings(primary);
+        runChecked("schema");
+        progress.accept("the shards have their tables");
+        if (stores != Stores.NONE) {
+            consumer.start();
+        }
+        if (clusters.size() == CLUSTERS) {
+            clusters.get(0).setWritable(INDEX, ALIAS, true);
+            cluster.startClusterAgents(SEARCH, ALIAS, clusters);
+        }
+        service.start();
+        awaitLine(workDir.resolve("member.log"), "member: http://" + SERVICE_ADDRESS);
+        for (String centre : caches.keySet()) {
+            cluster.api().awaitRecovered("cache-" + centre, TestCluster.EXTRA_GROUP_MEMBERS, TIMEOUT);
+        }
+        if (clusters.size() == CLUSTERS) {
+            cluster.api().awaitRecovered(SEARCH, CLUSTERS, TIMEOUT);
+        }
+        progress.accept("the service runs");
+    }
+
+    /** Warms the service up, for callers that measure latencies. */
+    public void warmUp() throws IOException {
+        // Java compiles what is used: the first seconds' answers would say more of that than of the servers.
+        CommandOutput output =
+                runLoad(WARM_UP_SECONDS, workDir.resolve("warm-up").toString());
+        if (output.exitCode() != 0) {
+            throw new IOException("member load: " + output.combined());
+        }
+    }
+
+    private static void createAccount(SqlServer primary) throws SQLException {
+        primary.executeAsRoot(
+                "CREATE USER 'member'@'%' IDENTIFIED BY '" + PASSWORD + "'",
+                "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
+    }
+
+    private <S extends DatabaseServer> S primaryOf(String group, List<S> servers) {
+        String name = cluster.api().awaitSteady(group, TIMEOUT);
+        return servers.stream()
+                .filter(server -> server.name().equals(name))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private void writeSettings(SqlServer primary) throws IOException {
+        writeCredentials("member-credentials.yaml", "member", PASSWORD);
+        writeCredentials("cache-credentials.yaml", TestAccount.APPLICATION.user(), TestAccount.APPLICATION.password());
+        int port = primary.address().port();
+        // Without copies this is a bench, which measures what a read costs the primary.
+        Files.writeString(
+                settings,
+                stores == Stores.NONE
+                        ? settingsHeader(SERVICE_ADDRESS)
+                                + groupLine(
+                                        TestCluster.GROUP,
+                                        TestCluster.GROUP,
+                                        port,
+                                        "buckets: 0-4095, schemas: " + SHARDS)
+                        : settingsHeader(SERVICE_ADDRESS)
+                                + halfGroupLine(TestCluster.GROUP, port, "0-2047")
+                                + halfGroupLine(SECOND_GROUP, port, "2048-4095")
+                                + derivedStoreSettings());
+    }
+
+    private String settingsHeader(String listen) {
+        return """
+                listen: "%s"
+                dns: ["%s"]
+                credentials-file: member-credentials.yaml
+                groups:
+                """.formatted(listen, cluster.dns().address());
+    }
+
+    /**
+     * One group's line in the service's settings.
+     *
+     * @param arbiterGroup the arbiter's name for the group
+     */
+    private static String groupLine(String name, String arbiterGroup, int port, String extra) {
+        return "  %s: {writes: %s-rw.%s., port: %d, %s}\n".formatted(name, arbiterGroup, TestCluster.ZONE, port, extra);
+    }
+
+    private static String halfGroupLine(String name, int port, String buckets) {
+        return groupLine(
+                name,
+                name,
+                port,
+                "reads: %s-ro.%s., buckets: %s, schemas: %d".formatted(name, TestCluster.ZONE, buckets, SHARDS / 2));
+    }
+
+    private String derivedStoreSettings() {
+        String sentinels =
+                cluster.sentinels().stream().map(item -> "\"" + item + "\"").collect(Collectors.joining(", "));
+        HostPort first = clusters.get(0).address();
+        StringBuilder text = new StringBuilder("""
+                centre: north
+                caches:
+                  north: {sentinels: [%s], group: cache-north, credentials-file: cache-credentials.yaml}
+                  south: {sentinels: [%s], group: cache-south, credentials-file: cache-credentials.yaml}
+                stream: {name-servers: ["%s"]}
+                search:
+                  reads: "%s"
+                  clusters:
+                """.formatted(
+                sentinels,
+                sentinels,
+                brokers().nameServer(),
+                clusters.size() == CLUSTERS ? new HostPort(SEARCH + "-rw." + TestCluster.ZONE, first.port()) : first));
+        for (ElasticsearchCluster cluster : clusters) {
+            text.append("    %s: {nodes: [\"%s\"]}\n".formatted(cluster.name(), cluster.address()));
+        }
+        if (market != null) {
+            text.append("""
+                        %s: {nodes: ["%s"]}
+                    callers:
+                      %s: {rate: %d, search: "%s"}
+                    """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address()));
+        }
+        return text.toString();
+    }
+
+    /**
+     * Starts one more service, without copies; it ends with the returned process. The service treats each shard as a group with a pool
+     * of its own, as in a fleet, though one server is behind them all. The schemas are {@code member_SHARDS_NUMBER_0}.
+     */
+    public ChildProcess startService(int shards, int port) throws IOException, InterruptedException {
+        String listen = "127.0.0.1:" + port;
+        int databasePort = primary().address().port();
+        StringBuilder text = new StringBuilder(settingsHeader(listen));
+        for (int i = 0; i < shards; i++) {
+            text.append(groupLine(
+                    "g" + i,
+                    TestCluster.GROUP,
+                    databasePort,
+                    "buckets: %d-%d, schema-prefix: member_%d_%d"
+                            .formatted(
+                                    i * ShardMap.BUCKETS / shards,
+                                    (i + 1) * ShardMap.BUCKETS / shards - 1,
+                                    shards,
+                                    i)));
+        }
+        Path file = Files.writeString(workDir.resolve("member-" + shards + ".yaml"), text + "connections: 4\n");
+        CommandOutput output = run(file, "schema");
+        if (output.exitCode() != 0) {
+            throw new IOException("member schema: " + output.combined());
+        }
+        Path log = workDir.resolve("member-" + shards + ".log");
+        ChildProcess process = new ChildProcess(
+                "member-" + shards,
+                cluster.clientHost(),
+                List.of("env", JAVA_OPTIONS, TestCluster.launcher("member"), "--config", file.toString(), "serve"),
+                log);
+        process.start();
+        awaitLine(log, "member: http://" + listen);
+        return process;
+    }
+
+    /** The service's process. */
+    public ChildProcess service() {
+        return service;
+    }
+
+    private void runChecked(String command) throws IOException, InterruptedException {
+        CommandOutput output = runCommand(command);
+        if (output.exitCode() != 0) {
+            throw new IOException("member " + command + ": " + output.combined());
+        }
+    }
+
+    private void writeCredentials(String name, String user, String password) throws IOException {
+        Path file = Files.createFile(
+                workDir.resolve(name),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.writeString(file, "user: " + user + "\npassword: " + password + "\n");
+    }
+
+    private static void awaitLine(Path log, String line) throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!Files.exists(log) || !Files.readString(log).contains(line)) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException("'" + line + "' doesn't come in " + log);
+            }
+            LockSupport.parkNanos(50_000_000);
+        }
+    }
+
+    /** The arbiter and the members' servers. */
+    public TestCluster cluster() {
+        return cluster;
+    }
+
+    /** The URL at which the service takes requests. */
+    public String url() {
+        return "http://" + SERVICE_ADDRESS;
+    }
+
+    /** The service's settings. */
+    public Path settings() {
+        return settings;
+    }
+
+    /** The server that takes the members' writes. */
+    public SqlServer primary() throws IOException {
+        return cluster.awaitSteady(TIMEOUT);
+    }
+
+    /** The server that takes the writes of a centre's cache. */
+    public DatabaseServer cachePrimary(String centre) {
+        return primaryOf(
+                "cache-" + centre,
+                Objects.requireNonNull(caches.get(centre), centre).servers());
+    }
+
+    /** The search cluster that the service asks. */
+    public ElasticsearchCluster searchPrimary() {
+        return primaryOf(SEARCH, clusters);
+    }
+
+    /** Starts a search cluster again, as systemd or an operator would. */
+    public void restartCluster(String cluster) throws IOException {
+        for (ElasticsearchCluster item : clusters) {
+            if (item.name().equals(cluster)) {
+                item.awaitExit(TIMEOUT);
+                item.start();
+            }
+        }
+    }
+
+    /** The stream's brokers. */
+    public RocketMq brokers() {
+        return Objects.requireNonNull(brokers, "a fleet without copies has no stream");
+    }
+
+    /** Runs a command of the program to its end. */
+    public CommandOutput runCommand(String... arguments) throws IOException, InterruptedException {
+        return run(settings, arguments);
+    }
+
+    private CommandOutput run(Path file, String... arguments) throws IOException, InterruptedException {
+        List<String> command = new ArrayList<>(cluster.clientHost().commandPrefix());
+        command.addAll(List.of("env", JAVA_OPTIONS, TestCluster.launcher("member"), "--config", file.toString()));
+        command.addAll(List.of(arguments));
+        return CommandOutput.run(new ProcessBuilder(command));
+    }
+
+    /**
+     * Waits until a running load has written the given number of lines into its new ledger. A strike timed by the clock could come
+     * before the load's first request: on a busy machine the load needs ten seconds to start.
+     */
+    public static void awaitLedger(String ledger, int lines, Future<?> load) throws IOException {
+        Path file = Path.of(ledger);
+        while (true) {
+            boolean finished = load.isDone();
+            if (Files.exists(file) && Files.readAllLines(file).size() >= lines) {
+                return;
+            }
+            if (finished) {
+                throw new IOException("the load has ended before its ledger had " + lines + " lines: " + ledger);
+            }
+            LockSupport.parkNanos(100_000_000);
+        }
+    }
+
+    /** Runs clients against the service for the given number of seconds. Any thread. */
+    public CommandOutput runLoad(int seconds, String ledger) {
+        return runLoad(url(), RATE, 2, seconds, ledger);
+    }
+
+    /**
+     * Runs clients against the service at the given URL. Any thread.
+     *
+     * @param rate bindings a second
+     * @param reads the members that are read for each binding
+     * @param extra further options of {@code member load}
+     */
+    public CommandOutput runLoad(String url, int rate, int reads, int seconds, String ledger, String... extra) {
+        List<String> arguments = new ArrayList<>(List.of("load", "--url", url, "--ledger", ledger));
+        arguments.addAll(List.of("--rate", Integer.toString(rate), "--reads", Integer.toString(reads)));
+        arguments.addAll(List.of("--seconds", Integer.toString(seconds)));
+        arguments.addAll(List.of(extra));
+        try {
+            return runCommand(arguments.toArray(new String[0]));
+        } catch (IOException e) {
+            throw new IllegalStateException("member load", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("member load", e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        service.close();
+        consumer.close();
+        if (brokers != null) {
+            brokers.close();
+        }
+        cluster.close();
+    }
+}

@@ -1,0 +1,71 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.haarbiter.common.model.HostPort;
+
+/** Simulated operators who query a group each second, alternately as the console and as {@code hactl watch} do. Each waits for its answers. */
+public final class PollingClients implements AutoCloseable {
+    private static final int TIMEOUT_MILLIS = 5_000;
+    private static final List<String> HACTL_PATHS = List.of("/v1/status");
+
+    private final ScheduledExecutorService executor;
+    private final AtomicLong responses = new AtomicLong();
+    private final AtomicLong failures = new AtomicLong();
+
+    /** Starts the watchers one after the other within the first second, each at a master of its own. */
+    public PollingClients(List<HostPort> masters, String group, int count) {
+        this.executor = Executors.newScheduledThreadPool(count);
+        List<String> consolePaths = List.of(
+                "/v1/status",
+                "/v1/groups/" + group,
+                "/v1/groups/" + group + "/why",
+                "/v1/log?group=" + group + "&limit=10");
+        for (int i = 0; i < count; i++) {
+            String master = "http://" + masters.get(i % masters.size());
+            List<String> paths = i % 2 == 0 ? consolePaths : HACTL_PATHS;
+            var unused = executor.scheduleAtFixedRate(
+                    () -> paths.forEach(path -> poll(master + path)), 1_000L * i / count, 1_000, TimeUnit.MILLISECONDS);
+        }
+    }
+
+    private void poll(String url) {
+        try {
+            HttpURLConnection connection =
+                    (HttpURLConnection) URI.create(url).toURL().openConnection();
+            connection.setRequestProperty("X-HA-Relay", "1");
+            connection.setRequestProperty("Accept-Encoding", "gzip");
+            connection.setConnectTimeout(TIMEOUT_MILLIS);
+            connection.setReadTimeout(TIMEOUT_MILLIS);
+            try (InputStream body = connection.getInputStream()) {
+                body.transferTo(OutputStream.nullOutputStream());
+            }
+            responses.incrementAndGet();
+        } catch (IOException e) {
+            failures.incrementAndGet();
+        }
+    }
+
+    /** How many questions were answered. */
+    public long responses() {
+        return responses.get();
+    }
+
+    /** True if questions were answered, and nine in ten at least. Otherwise a bench would measure fewer watchers than it says. */
+    public boolean mostlySucceeded() {
+        return responses.get() > 9 * failures.get();
+    }
+
+    @Override
+    public void close() {
+        executor.shutdownNow();
+    }
+}

@@ -1,0 +1,59 @@
+package org.haarbiter.testkit.cluster;
+
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+
+/** Clients that look for members by platform, all by the same name, however slow the answers are. */
+public final class SearchClients implements AutoCloseable {
+    private static final int OK = 200;
+    private static final int TOO_MANY_REQUESTS = 429;
+
+    private final HttpClient client =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final ScheduledExecutorService scheduler = Executors.newSingleThreadScheduledExecutor();
+    private final String caller;
+    private final Map<String, Integer> outcomes = new ConcurrentSkipListMap<>();
+
+    /**
+     * Starts the searches.
+     *
+     * @param rate searches a second
+     */
+    public SearchClients(String url, String caller, int rate) {
+        this.caller = caller;
+        HttpRequest search = HttpRequest.newBuilder(URI.create(url + "/members?platform=p1&most=20"))
+                .timeout(Duration.ofSeconds(5))
+                .header("Caller", caller)
+                .build();
+        var unused = scheduler.scheduleAtFixedRate(() -> send(search), 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
+    }
+
+    private void send(HttpRequest search) {
+        var unused = client.sendAsync(search, HttpResponse.BodyHandlers.discarding())
+                .handle((response, failure) -> {
+                    int status = response == null ? 0 : response.statusCode();
+                    String outcome =
+                            status == OK ? "answered" : status == TOO_MANY_REQUESTS ? "refused by its limit" : "failed";
+                    return outcomes.merge(outcome, 1, Integer::sum);
+                });
+    }
+
+    /** The outcome of the searches, as a readable sentence. */
+    public String summary() {
+        return "searches of '" + caller + "': "
+                + outcomes.toString().replaceAll("[{}]", "").replace("=", " ");
+    }
+
+    @Override
+    public void close() {
+        scheduler.shutdownNow();
+    }
+}

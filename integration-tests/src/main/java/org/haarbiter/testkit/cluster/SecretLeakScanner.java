@@ -1,0 +1,106 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.testkit.TestAccount;
+
+/**
+ * Finds passwords that masters, agents or hactl have printed. When an arena ends, it searches all logs and switch logs, whatever was
+ * tried in it. Every answer of hactl is searched too. {@link #main} searches the reports of a whole test run.
+ */
+public final class SecretLeakScanner {
+    /** The pattern of a password in the files from which credentials are read. */
+    private static final Pattern PASSWORD = Pattern.compile("(?m)^\\s*password:\\s*(\\S{6,})\\s*$");
+
+    private static final Pattern LOG_FILE = Pattern.compile("log(\\.\\d+)?|.*\\.jsonl(\\.\\d+)?");
+    private static final int DEPTH = 3;
+
+    private SecretLeakScanner() {}
+
+    /** Searches the given directories recursively. Exits with 1 if a file contains a password of the lab. */
+    public static void main(String[] arguments) throws IOException {
+        List<String> leaks = new ArrayList<>();
+        for (String directory : arguments) {
+            try (Stream<Path> files = Files.walk(Path.of(directory))) {
+                for (Path file : files.filter(Files::isRegularFile).toList()) {
+                    leaks.addAll(findLeaks(file.toString(), Files.readAllBytes(file), testPasswords()));
+                }
+            }
+        }
+        leaks.forEach(System.err::println);
+        System.exit(leaks.isEmpty() ? 0 : 1);
+    }
+
+    /** The passwords that every server of the lab knows. */
+    static SortedSet<String> testPasswords() {
+        TreeSet<String> secrets = new TreeSet<>();
+        for (TestAccount account : TestAccount.values()) {
+            secrets.add(account.password());
+        }
+        return secrets;
+    }
+
+    /**
+     * Searches the files that an arena's processes have written for passwords.
+     *
+     * @throws IllegalStateException if a file contains a password. The message gives the place, but not the password
+     */
+    public static void assertNoLeaks(Path workDir) throws IOException {
+        SortedSet<String> secrets = testPasswords();
+        List<Path> logs = new ArrayList<>();
+        try (Stream<Path> files = Files.walk(workDir, DEPTH)) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                String name = String.valueOf(file.getFileName());
+                if (name.endsWith(".yaml")) {
+                    Matcher password = PASSWORD.matcher(Files.readString(file));
+                    while (password.find()) {
+                        secrets.add(password.group(1));
+                    }
+                } else if (LOG_FILE.matcher(name).matches()) {
+                    logs.add(file);
+                }
+            }
+        }
+        List<String> leaks = new ArrayList<>();
+        for (Path file : logs) {
+            leaks.addAll(findLeaks(file.toString(), Files.readAllBytes(file), secrets));
+        }
+        failOnLeaks(leaks);
+    }
+
+    /** Searches a text for the lab's passwords, and throws if it contains one. */
+    static void assertNoLeaks(String source, String text) {
+        failOnLeaks(findLeaks(source, text.getBytes(StandardCharsets.UTF_8), testPasswords()));
+    }
+
+    private static void failOnLeaks(List<String> leaks) {
+        if (!leaks.isEmpty()) {
+            throw new IllegalStateException("a password was said aloud: " + String.join("; ", leaks));
+        }
+    }
+
+    private static List<String> findLeaks(String source, byte[] content, SortedSet<String> secrets) {
+        // Whatever the encoding, each byte is one character of this one.
+        String text = new String(content, StandardCharsets.ISO_8859_1);
+        List<String> leaks = new ArrayList<>();
+        for (String secret : secrets) {
+            int index = text.indexOf(secret);
+            if (index >= 0) {
+                long line =
+                        text.substring(0, index).chars().filter(c -> c == '\n').count() + 1;
+                int from = Math.max(text.lastIndexOf('\n', index) + 1, index - 80);
+                leaks.add(source + ":" + line + ": '" + text.substring(from, index) + "***'");
+            }
+        }
+        return leaks;
+    }
+}

@@ -1,0 +1,167 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.RedisServer;
+import org.haarbiter.testkit.SentinelProcess;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.WriteWorkload;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisException;
+
+/** Three Redis Sentinels over an arena's servers, whose own arbiter was ended before. */
+public final class SentinelSystem implements HaSystem, AutoCloseable {
+    private static final int SENTINELS = 3;
+    private static final int FIRST_PORT = 17_801;
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
+    private static final long POLL_NANOS = 20_000_000;
+
+    private final TestCluster cluster;
+    private final int downAfterMillis;
+    private final List<SentinelProcess> sentinels = new ArrayList<>();
+
+    private SentinelSystem(TestCluster cluster, int downAfterMillis) {
+        this.cluster = cluster;
+        this.downAfterMillis = downAfterMillis;
+    }
+
+    /** Ends the arena's arbiter, and leaves its servers as Sentinel's users have them. */
+    public static void replaceArbiter(TestCluster cluster) throws IOException {
+        cluster.stopArbiter();
+        configureForSentinel(cluster.databases().servers());
+    }
+
+    /** Configures servers as Sentinel's users have them. */
+    public static void configureForSentinel(List<? extends DatabaseServer> servers) throws IOException {
+        for (DatabaseServer server : servers) {
+            RedisServer redis = (RedisServer) server;
+            redis.configSet("min-replicas-to-write", "0");
+            // Sentinel has each server keep its role in its file; until its first switch they would come back fenced.
+            try (Jedis root = redis.connect(TestAccount.ROOT)) {
+                root.configRewrite();
+            }
+        }
+    }
+
+    /**
+     * Starts the Sentinels and waits until they know all servers and each other.
+     *
+     * @param primary the current primary
+     * @param downAfterMillis the silence after which the Sentinels count a server as down, in ms
+     */
+    public static SentinelSystem start(TestCluster cluster, DatabaseServer primary, int downAfterMillis)
+            throws IOException {
+        SentinelSystem system = new SentinelSystem(cluster, downAfterMillis);
+        try {
+            for (int i = 0; i < SENTINELS; i++) {
+                SentinelProcess sentinel = new SentinelProcess(
+                        "sentinel-" + downAfterMillis + "-" + (i + 1),
+                        new HostPort(cluster.adminAddress("m1").host(), FIRST_PORT + i),
+                        cluster.clientHost(),
+                        cluster.spec().workDir(),
+                        List.of(SentinelProcess.MonitoredGroup.of(
+                                TestCluster.GROUP, primary.address(), downAfterMillis)),
+                        List.of());
+                system.sentinels.add(sentinel);
+                sentinel.start();
+            }
+            system.awaitRecovered(START_TIMEOUT);
+            return system;
+        } catch (IOException | RuntimeException e) {
+            system.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public String label() {
+        return "sentinel, down-after " + downAfterMillis;
+    }
+
+    @Override
+    public DatabaseServer awaitRecovered(Duration timeout) throws IOException {
+        for (SentinelProcess sentinel : sentinels) {
+            sentinel.awaitDiscovery(TestCluster.GROUP, cluster.spec().members() - 1, SENTINELS - 1, timeout);
+        }
+        return awaitSettled(timeout);
+    }
+
+    @Override
+    public DatabaseServer awaitSettled(Duration timeout) throws IOException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        while (true) {
+            Optional<HostPort> primary = agreedPrimary();
+            if (primary.isPresent()) {
+                return cluster.databases().serverAt(primary.get());
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException(
+                        "the Sentinels don't agree on an open primary after " + timeout.toSeconds() + " s");
+            }
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+    }
+
+    /** The primary that all Sentinels name, if that server calls itself a primary. */
+    private Optional<HostPort> agreedPrimary() {
+        List<HostPort> primaries = sentinels.stream()
+                .map(SentinelSystem::reportedPrimary)
+                .distinct()
+                .toList();
+        if (primaries.size() != 1) {
+            return Optional.empty();
+        }
+        RedisServer server = (RedisServer) cluster.databases().serverAt(primaries.get(0));
+        try (Jedis root = server.connect(TestAccount.ROOT)) {
+            return root.info("replication").contains("role:master") ? Optional.of(primaries.get(0)) : Optional.empty();
+        } catch (JedisException e) {
+            // It is the one that was struck.
+            return Optional.empty();
+        }
+    }
+
+    private static HostPort reportedPrimary(SentinelProcess sentinel) {
+        try (Jedis client = sentinel.connect()) {
+            List<String> address = client.sentinelGetMasterAddrByName(TestCluster.GROUP);
+            return new HostPort(address.get(0), Integer.parseInt(address.get(1)));
+        }
+    }
+
+    @Override
+    public WriteWorkload.Target target(FailoverRun.Client client) {
+        return switch (client) {
+            case ANY -> cluster.anyMemberTarget();
+            case SENTINEL ->
+                new WriteWorkload.Sentinels(
+                        sentinels.stream().map(SentinelProcess::address).toList(), TestCluster.GROUP);
+            case DNS -> throw new IllegalArgumentException("Sentinel publishes nothing in DNS");
+        };
+    }
+
+    @Override
+    public void switchOver() {
+        try (Jedis client = sentinels.get(0).connect()) {
+            client.sentinelFailover(TestCluster.GROUP);
+        }
+    }
+
+    @Override
+    public SortedMap<String, Double> phases() {
+        return new TreeMap<>();
+    }
+
+    @Override
+    public void close() throws IOException {
+        for (SentinelProcess sentinel : sentinels) {
+            sentinel.close();
+        }
+    }
+}

@@ -1,0 +1,180 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.api.EventView;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.settings.Timing;
+import org.jspecify.annotations.Nullable;
+
+/** A trial in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
+public final class SiteLossScenario {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final long POLL_NANOS = 5_000_000;
+    private static final int WRITE_TIMEOUT_MILLIS = 200;
+
+    /**
+     * The outcome of the trial, in ms from the loss.
+     *
+     * @param writeMillis when each group acknowledged a write again, in the order of the shards
+     * @param dnsMillis when DNS showed the last of the new primaries
+     * @param messages the new leader's messages about its doubts, and about groups that wait for their turn
+     */
+    public record Outcome(List<Double> writeMillis, double dnsMillis, List<String> messages) {}
+
+    private SiteLossScenario() {}
+
+    /**
+     * Builds the arena and the shards, lets the north be lost, and waits until every group takes writes again.
+     *
+     * @param groups 1 to 250
+     * @param workDir the directory for all files
+     * @param masterSettings further lines of the masters' settings; may be empty
+     */
+    public static Outcome run(int groups, Path workDir, String profile, String masterSettings)
+            throws IOException, SQLException, InterruptedException, ExecutionException {
+        TestClusterSpec spec = new TestClusterSpec(
+                TestClusterSpec.Engine.MARIADB, 2, workDir, false, 3, profile, "lossless", masterSettings);
+        Timing timing = Timing.Profile.valueOf(profile.toUpperCase(Locale.ROOT)).timing();
+        try (TestCluster cluster = TestCluster.open(spec);
+                InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
+            awaitAll(cluster, "every group is well and its names are served", groups + 1, SiteLossScenario::isHealthy);
+            cluster.transferLeadership("m1", TIMEOUT);
+            for (InMemoryGroups.Shard shard : shards.all()) {
+                failBack(cluster, shard.name());
+            }
+            awaitAll(
+                    cluster,
+                    "every group is well, with the primary of each shard in the north",
+                    groups + 1,
+                    group -> isHealthy(group) && (group.name().equals(TestCluster.GROUP) || hasPrimaryInNorth(group)));
+            return injectFault(cluster, shards);
+        }
+    }
+
+    private static boolean isHealthy(GroupSummary group) {
+        return group.state().equals("ok") && group.names().equals("served");
+    }
+
+    private static boolean hasPrimaryInNorth(GroupSummary group) {
+        return group.primary().endsWith("-1");
+    }
+
+    /**
+     * Switches a group back to its first member if it has failed over meanwhile. Many agents that start at once can fall silent for a
+     * while.
+     */
+    private static void failBack(TestCluster cluster, String group) throws IOException {
+        GroupView view = cluster.api().group(group);
+        if (view != null && !view.primary().equals(group + "-1")) {
+            cluster.switchOver(group, group + "-1", "it begins in the north");
+        }
+    }
+
+    private static Outcome injectFault(TestCluster cluster, InMemoryGroups shards)
+            throws IOException, InterruptedException, ExecutionException {
+        List<String> messages = new ArrayList<>();
+        long lossNanos = System.nanoTime();
+        cluster.master("m1").kill9();
+        shards.loseNorthSite();
+        Future<List<Double>> writeMillis = startWriters(shards, lossNanos);
+        double dnsMillis = Double.NaN;
+        while (!writeMillis.isDone() || Double.isNaN(dnsMillis)) {
+            StatusView status = cluster.api().status();
+            if (status != null) {
+                status.problems().stream()
+                        .filter(p -> p.code() == ProblemCode.MASS_FAILURE_SUSPECTED
+                                || p.code() == ProblemCode.SWITCHES_QUEUED)
+                        .map(Problem::message)
+                        .filter(p -> messages.isEmpty()
+                                || !messages.get(messages.size() - 1).equals(p))
+                        .forEach(messages::add);
+                boolean allServed = status.groups().stream()
+                        .filter(group -> !group.name().equals(TestCluster.GROUP))
+                        .allMatch(group ->
+                                !hasPrimaryInNorth(group) && group.names().equals("served"));
+                dnsMillis = Double.isNaN(dnsMillis) && allServed ? millisSince(lossNanos) : dnsMillis;
+            }
+            if (millisSince(lossNanos) > TIMEOUT.toMillis()) {
+                throw new IllegalStateException(
+                        "not every group had its names served in " + TIMEOUT.toSeconds() + " s");
+            }
+            LockSupport.parkNanos(pollNanos(shards));
+        }
+        for (EventView event : cluster.api().events()) {
+            if (event.kind().startsWith("leader-transfer")) {
+                messages.add(event.text());
+            }
+        }
+        return new Outcome(writeMillis.get(), dnsMillis, messages);
+    }
+
+    /** Starts a client for each shard, which writes to any replica that takes the write. */
+    private static Future<List<Double>> startWriters(InMemoryGroups shards, long lossNanos) {
+        FutureTask<List<Double>> task = new FutureTask<>(() -> InMemoryGroups.runInParallel(shards.all(), shard -> {
+            while (millisSince(lossNanos) < TIMEOUT.toMillis()) {
+                for (MemoryServer server : shard.replicas()) {
+                    if (server.write("after the loss", WRITE_TIMEOUT_MILLIS)) {
+                        return millisSince(lossNanos);
+                    }
+                }
+                LockSupport.parkNanos(pollNanos(shards));
+            }
+            throw new IllegalStateException(
+                    shard.name() + " took no write within " + TIMEOUT.toSeconds() + " s of the loss");
+        }));
+        Thread thread = new Thread(task, "clients");
+        thread.setDaemon(true);
+        thread.start();
+        return task;
+    }
+
+    private static void awaitAll(
+            TestCluster cluster, String description, int groups, Predicate<GroupSummary> condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (true) {
+            StatusView status = cluster.api().status();
+            if (status != null
+                    && status.groups().size() == groups
+                    && status.groups().stream().allMatch(condition)) {
+                return;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException("waited " + TIMEOUT.toSeconds() + " s until " + description + ": "
+                        + describePending(status, condition));
+            }
+            LockSupport.parkNanos(20 * POLL_NANOS);
+        }
+    }
+
+    private static String describePending(@Nullable StatusView status, Predicate<GroupSummary> condition) {
+        return status == null
+                ? "no leader answers"
+                : status.groups().size() + " groups, of which not: "
+                        + status.groups().stream().filter(condition.negate()).toList();
+    }
+
+    private static double millisSince(long nanos) {
+        return (System.nanoTime() - nanos) / 1e6;
+    }
+
+    /** Hundreds of clients that asked every 5 ms would take the processors from those whom they wait for. */
+    private static long pollNanos(InMemoryGroups shards) {
+        return Math.max(POLL_NANOS, shards.all().size() * 400_000L);
+    }
+}

@@ -1,0 +1,188 @@
+package org.haarbiter.architecture;
+
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchRule;
+
+/** What may see what. docs/design.md says why. */
+@AnalyzeClasses(packages = "org.haarbiter", importOptions = ImportOption.DoNotIncludeTests.class)
+class LayersTest {
+
+    /** Time, chance and order are arguments of a core; it does nothing but compute. */
+    @ArchTest
+    static final ArchRule CORES_DEPEND_ONLY_ON_THE_MODEL = classes()
+            .that()
+            .resideInAnyPackage("org.haarbiter.agent.core..", "org.haarbiter.master.core..")
+            .should()
+            .onlyDependOnClassesThat()
+            .resideInAnyPackage(
+                    "java.lang..",
+                    "java.time", // to say a time that is given, never to ask for it; see below
+                    "java.util",
+                    "java.util.function..",
+                    "java.util.stream..",
+                    "org.jspecify..",
+                    "org.pcollections", // sorted maps that share what they have in common
+                    "org.haarbiter.common.model..",
+                    "org.haarbiter.agent.engine",
+                    "org.haarbiter.agent.core..",
+                    "org.haarbiter.master.core..");
+
+    @ArchTest
+    static final ArchRule CORES_ARE_DETERMINISTIC = noClasses()
+            .that()
+            .resideInAPackage("..core..")
+            .should()
+            .callMethod(System.class, "nanoTime")
+            .orShould()
+            .callMethod(System.class, "currentTimeMillis")
+            .orShould()
+            .callMethod(java.time.Instant.class, "now")
+            .orShould()
+            .dependOnClassesThat()
+            .areAssignableTo(java.time.Clock.class)
+            .orShould()
+            .dependOnClassesThat()
+            .areAssignableTo(Thread.class)
+            .orShould()
+            .dependOnClassesThat()
+            .belongToAnyOf(java.util.HashMap.class, java.util.IdentityHashMap.class, java.util.WeakHashMap.class)
+            .orShould()
+            .dependOnClassesThat()
+            .belongToAnyOf(java.util.HashSet.class)
+            .because("an order that changes between runs, or a clock, makes a decision unrepeatable");
+
+    @ArchTest
+    static final ArchRule MODEL_HAS_NO_INTERNAL_DEPENDENCIES = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.common.model..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                    "org.haarbiter.common.protocol..",
+                    "org.haarbiter.common.transport..",
+                    "org.haarbiter.common.settings..",
+                    "org.haarbiter.agent..",
+                    "org.haarbiter.master..",
+                    "org.haarbiter.dns..");
+
+    @ArchTest
+    static final ArchRule AGENT_DOES_NOT_DEPEND_ON_MASTER = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.agent..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("org.haarbiter.master..", "org.haarbiter.dns..", "org.haarbiter.cli..");
+
+    @ArchTest
+    static final ArchRule MASTER_DOES_NOT_DEPEND_ON_AGENT = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.master..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("org.haarbiter.agent..", "org.haarbiter.cli..");
+
+    @ArchTest
+    static final ArchRule DNS_DEPENDS_ONLY_ON_COMMON = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.dns..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("org.haarbiter.agent..", "org.haarbiter.master..", "org.haarbiter.cli..");
+
+    @ArchTest
+    static final ArchRule CLI_DEPENDS_ONLY_ON_COMMON = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.cli..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("org.haarbiter.agent..", "org.haarbiter.master..", "org.haarbiter.dns..");
+
+    @ArchTest
+    static final ArchRule MEMBER_SERVICE_DEPENDS_ONLY_ON_COMMON = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.member..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                    "org.haarbiter.agent..", "org.haarbiter.master..", "org.haarbiter.dns..", "org.haarbiter.cli..");
+
+    @ArchTest
+    static final ArchRule JRAFT_IS_CONFINED_TO_RAFT_PACKAGE = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter..")
+            .and()
+            .resideOutsideOfPackage("org.haarbiter.master.raft..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("com.alipay..");
+
+    @ArchTest
+    static final ArchRule CORES_DO_NOT_DEPEND_ON_CONCRETE_ENGINES = noClasses()
+            .that()
+            .resideInAnyPackage("org.haarbiter.agent.core..", "org.haarbiter.master..", "org.haarbiter.common.model..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("org.haarbiter.agent.engine.*..");
+
+    @ArchTest
+    static final ArchRule ONLY_MAIN_CLASSES_CALL_EXIT = noClasses()
+            .that()
+            .haveSimpleNameNotEndingWith("Main")
+            .and()
+            .doNotHaveSimpleName("Hactl")
+            .and()
+            .resideInAnyPackage(
+                    "org.haarbiter.agent..",
+                    "org.haarbiter.master..",
+                    "org.haarbiter.dns..",
+                    "org.haarbiter.cli..",
+                    "org.haarbiter.common.model..",
+                    "org.haarbiter.common.transport..",
+                    "org.haarbiter.common.settings..")
+            .should()
+            .callMethod(System.class, "exit", int.class)
+            .orShould()
+            .callMethod(Runtime.class, "halt", int.class);
+
+    /** State, what was heard of it, what follows by itself, what persons want: each room sees those before it. */
+    @ArchTest
+    static final ArchRule MASTER_CORE_IS_LAYERED = layeredArchitecture()
+            .consideringOnlyDependenciesInAnyPackage("org.haarbiter.master.core..")
+            .layer("state")
+            .definedBy("org.haarbiter.master.core.state")
+            .layer("hearing")
+            .definedBy("org.haarbiter.master.core.observed")
+            .layer("rules")
+            .definedBy("org.haarbiter.master.core.rules")
+            .layer("acts")
+            .definedBy("org.haarbiter.master.core.commands")
+            .layer("core")
+            .definedBy("org.haarbiter.master.core")
+            .whereLayer("core")
+            .mayNotBeAccessedByAnyLayer()
+            .whereLayer("acts")
+            .mayOnlyBeAccessedByLayers("core")
+            .whereLayer("rules")
+            .mayOnlyBeAccessedByLayers("acts", "core")
+            .whereLayer("hearing")
+            .mayOnlyBeAccessedByLayers("rules", "acts", "core");
+
+    @ArchTest
+    static final ArchRule NO_CYCLES_IN_THE_MASTER =
+            slices().matching("org.haarbiter.master.(*)..").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule NO_CYCLES_IN_THE_AGENT =
+            slices().matching("org.haarbiter.agent.(**)").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule NO_CYCLES_IN_THE_MEMBER_SERVICE =
+            slices().matching("org.haarbiter.member.(*)..").should().beFreeOfCycles();
+}

@@ -1,0 +1,276 @@
+package org.haarbiter.inprocess;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import javax.net.ssl.SSLEngine;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.MessageEncoder;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Whoever reaches the leader's ports and floods them, for some seconds and on loopback, costs no primary its permission. */
+class FloodTest {
+    private static final int LEASE_MILLIS = 6_000;
+    private static final Timing TIMING = new Timing(100, 2_000, LEASE_MILLIS, 500, 10, 250, 1_500, 2, 1_000);
+    /** Longer than a lease: a permission that isn't renewed meanwhile is over. */
+    private static final long FLOOD_NANOS = TimeUnit.SECONDS.toNanos(8);
+
+    private static final int OPEN_CONNECTIONS = 40;
+    /** Between two greetings at one port: some hundred a second, and the machine has time for others. */
+    private static final long HANDSHAKE_INTERVAL_NANOS = 1_000_000;
+    /** 1,000 at once and 200 a second, for ten seconds. A slow machine doesn't ask so often. */
+    private static final int MAX_RESPONSES = 3_000;
+
+    private interface Attack {
+        void run(HostPort port) throws IOException;
+    }
+
+    @Test
+    void primaryKeepsLeaseWhileAllPortsAreFlooded(@TempDir Path directory) throws Exception {
+        ExecutorService flood = Executors.newCachedThreadPool();
+        try (MemoryArbiter arbiter = new MemoryArbiter(directory, TIMING, 3)) {
+            arbiter.startMasters();
+            arbiter.startAgents("a", "b", "c", "d");
+            String primary = arbiter.awaitPrimary();
+            long epoch = arbiter.group().epoch();
+            String leader = arbiter.awaitLeader();
+            var ports = arbiter.addresses(leader);
+            long deadline = System.nanoTime() + FLOOD_NANOS;
+            AtomicInteger requests = new AtomicInteger();
+            List.<Runnable>of(
+                            () -> repeatUntil(deadline, ports.agents(), FloodTest::sendGarbage),
+                            () -> repeatUntil(deadline, ports.agents(), port -> floodWith(deadline, port, ping())),
+                            () -> repeatUntil(deadline, ports.raft(), FloodTest::sendGarbage),
+                            () -> holdConnections(deadline, ports.raft()),
+                            () -> holdConnections(deadline, ports.admin()),
+                            () -> repeatUntil(deadline, ports.admin(), port -> requestStatus(port, requests)),
+                            () -> repeatUntil(deadline, ports.admin(), port -> requestStatus(port, requests)),
+                            () -> repeatUntil(
+                                    deadline,
+                                    ports.sentinel(),
+                                    port -> floodWith(deadline, port, "PING\r\n".getBytes(StandardCharsets.US_ASCII))))
+                    .forEach(flood::execute);
+            long maxGapNanos = longestWriteGap(arbiter.server(primary), deadline);
+            flood.shutdown();
+            assertThat(flood.awaitTermination(30, TimeUnit.SECONDS)).isTrue();
+            System.out.println(
+                    "flood: longest time without an acknowledged write " + maxGapNanos / 1_000_000 + " ms; refused: "
+                            + "agents " + arbiter.rejectedCount(leader, "agents", "protocol") + " protocol, "
+                            + arbiter.rejectedCount(leader, "agents", "rate") + " rate; raft "
+                            + arbiter.rejectedCount(leader, "raft", "connections") + " connections, "
+                            + arbiter.rejectedCount(leader, "raft", "protocol") + " protocol; admin "
+                            + arbiter.rejectedCount(leader, "admin", "rate") + " rate; sentinel "
+                            + arbiter.rejectedCount(leader, "sentinel", "rate") + " rate");
+            assertThat(TimeUnit.NANOSECONDS.toMillis(maxGapNanos))
+                    .as("longest time without an acknowledged write, in ms")
+                    .isLessThan(LEASE_MILLIS);
+            arbiter.awaitPrimary();
+            assertThat(arbiter.group().epoch()).as("no switch was made").isEqualTo(epoch);
+            assertThat(arbiter.rejectedCount(leader, "agents", "protocol")).isPositive();
+            assertThat(arbiter.rejectedCount(leader, "agents", "rate")).isPositive();
+            assertThat(arbiter.rejectedCount(leader, "raft", "protocol")).isPositive();
+            assertThat(arbiter.rejectedCount(leader, "raft", "connections")).isPositive();
+            if (requests.get() > MAX_RESPONSES) {
+                assertThat(arbiter.rejectedCount(leader, "admin", "rate")).isPositive();
+            }
+            assertThat(arbiter.rejectedCount(leader, "sentinel", "rate")).isPositive();
+            assertThat(arbiter.errors).isEmpty();
+        } finally {
+            flood.shutdownNow();
+        }
+    }
+
+    /** From eight addresses without a certificate, at the ports of all masters. */
+    @Test
+    void handshakeFloodDoesNotBlockFailover(@TempDir Path directory) throws Exception {
+        ExecutorService flood = Executors.newCachedThreadPool();
+        try (MemoryArbiter arbiter = new MemoryArbiter(directory, TIMING, 3)) {
+            TestCa ca = new TestCa(directory, "arbiters");
+            arbiter.ca = ca;
+            arbiter.startMasters();
+            arbiter.startAgents("a", "b", "c");
+            String primary = arbiter.awaitPrimary();
+            String leader = arbiter.awaitLeader();
+            byte[] clientHello = clientHello(TlsContext.load(ca.issue("nobody", "EC", "ip:127.66.0.1")));
+            AtomicInteger handshakes = new AtomicInteger();
+            for (String master : List.of("m1", "m2", "m3")) {
+                var ports = arbiter.addresses(master);
+                flood.execute(() -> floodHandshakes(ports.agents(), clientHello, handshakes));
+                flood.execute(() -> floodHandshakes(ports.raft(), clientHello, handshakes));
+            }
+            long start = System.nanoTime();
+            arbiter.await("the flood is on", () -> handshakes.get() > 1_000);
+            long perSecond = handshakes.get() * 1_000_000_000L / (System.nanoTime() - start);
+            arbiter.server(primary).kill();
+            long killedAt = System.nanoTime();
+            arbiter.awaitPrimary(primary);
+            System.out.println("flood of " + perSecond + " handshakes a second: a dead primary was replaced after "
+                    + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killedAt)
+                    + " ms; refused by the leader: agents "
+                    + arbiter.rejectedCount(leader, "agents", "rate") + " rate, raft "
+                    + arbiter.rejectedCount(leader, "raft", "rate") + " rate");
+            assertThat(arbiter.errors).isEmpty();
+        } finally {
+            flood.shutdownNow();
+        }
+    }
+
+    /** What a client with TLS says first; it can be said again by anybody, and as often as he likes. */
+    private static byte[] clientHello(TlsContext tls) throws IOException {
+        SSLEngine engine = tls.clientContext().createSSLEngine();
+        engine.setUseClientMode(true);
+        ByteBuffer out = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
+        engine.wrap(ByteBuffer.allocate(0), out);
+        return Arrays.copyOf(out.array(), out.position());
+    }
+
+    /** Until it is interrupted; keeps some connections open, so that each is answered. */
+    private static void floodHandshakes(HostPort port, byte[] clientHello, AtomicInteger handshakes) {
+        ArrayDeque<Socket> sockets = new ArrayDeque<>();
+        for (int i = 0; !Thread.currentThread().isInterrupted(); i++) {
+            Socket socket = new Socket();
+            sockets.add(socket);
+            try {
+                socket.setSoLinger(true, 0);
+                socket.bind(new InetSocketAddress("127.66.0." + (1 + i % 8), 0));
+                socket.connect(new InetSocketAddress(port.host(), port.port()), 1_000);
+                socket.getOutputStream().write(clientHello);
+            } catch (IOException e) {
+                // Turned away, or nobody has time for it: the next one comes.
+                Thread.onSpinWait();
+            }
+            handshakes.incrementAndGet();
+            LockSupport.parkNanos(HANDSHAKE_INTERVAL_NANOS);
+            if (sockets.size() > OPEN_CONNECTIONS) {
+                closeAll(List.of(sockets.remove()));
+            }
+        }
+        closeAll(sockets);
+    }
+
+    private static void closeAll(Collection<Socket> sockets) {
+        for (Socket socket : sockets) {
+            try {
+                socket.close();
+            } catch (IOException e) {
+                Thread.onSpinWait();
+            }
+        }
+    }
+
+    /** Writes until the end; the longest time from one acknowledged write to the next, in ns. */
+    private static long longestWriteGap(MemoryServer server, long deadline) throws InterruptedException {
+        long last = System.nanoTime();
+        long maxGapNanos = 0;
+        for (int i = 0; System.nanoTime() < deadline; i++) {
+            if (server.write("flood-" + i, 200)) {
+                long now = System.nanoTime();
+                maxGapNanos = Math.max(maxGapNanos, now - last);
+                last = now;
+            }
+        }
+        return Math.max(maxGapNanos, System.nanoTime() - last);
+    }
+
+    private static void repeatUntil(long deadline, HostPort port, Attack attack) {
+        while (System.nanoTime() < deadline && !Thread.interrupted()) {
+            try {
+                attack.run(port);
+            } catch (IOException e) {
+                // Turned away, which is what is expected here: the next one comes at once.
+                Thread.onSpinWait();
+            }
+        }
+    }
+
+    private static void sendGarbage(HostPort port) throws IOException {
+        try (Socket socket = new Socket(port.host(), port.port())) {
+            socket.getOutputStream().write(new byte[] {-1, -1, -1, -1, -1, -1, -1, -1});
+            socket.setSoTimeout(1_000);
+            drain(socket.getInputStream());
+        }
+    }
+
+    private static void requestStatus(HostPort port, AtomicInteger requests) throws IOException {
+        try (Socket socket = new Socket(port.host(), port.port())) {
+            socket.getOutputStream()
+                    .write("GET /v1/status HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+                            .getBytes(StandardCharsets.US_ASCII));
+            socket.setSoTimeout(1_000);
+            drain(socket.getInputStream());
+            requests.incrementAndGet();
+        }
+    }
+
+    private static void drain(InputStream in) throws IOException {
+        byte[] buffer = new byte[8_192];
+        while (in.read(buffer) >= 0) {
+            Thread.onSpinWait();
+        }
+    }
+
+    /** The same thing as fast as it is taken, without a look at the answers. */
+    private static void floodWith(long deadline, HostPort port, byte[] payload) throws IOException {
+        ByteArrayOutputStream batch = new ByteArrayOutputStream();
+        for (int i = 0; i < 100; i++) {
+            batch.write(payload);
+        }
+        try (Socket socket = new Socket(port.host(), port.port())) {
+            OutputStream out = socket.getOutputStream();
+            InputStream in = socket.getInputStream();
+            while (System.nanoTime() < deadline) {
+                out.write(batch.toByteArray());
+                in.skipNBytes(in.available());
+            }
+        }
+    }
+
+    private static byte[] ping() throws IOException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        MessageEncoder.ping().writeDelimitedTo(out);
+        return out.toByteArray();
+    }
+
+    /** Connections on which half a line comes, and no more. */
+    private static void holdConnections(long deadline, HostPort port) {
+        List<Socket> sockets = new ArrayList<>();
+        try {
+            for (int i = 0; i < OPEN_CONNECTIONS; i++) {
+                Socket socket = new Socket(port.host(), port.port());
+                sockets.add(socket);
+                socket.getOutputStream().write('G');
+            }
+            while (System.nanoTime() < deadline) {
+                LockSupport.parkNanos(100_000_000);
+            }
+        } catch (IOException e) {
+            // Turned away: those that are open stay.
+            Thread.onSpinWait();
+        } finally {
+            closeAll(sockets);
+        }
+    }
+}

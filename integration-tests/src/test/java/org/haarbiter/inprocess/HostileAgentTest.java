@@ -1,0 +1,111 @@
+package org.haarbiter.inprocess;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.protocol.ClusterNodeMessage;
+import org.haarbiter.common.protocol.EndpointMessage;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.protocol.HeartbeatMessage;
+import org.haarbiter.common.protocol.LinkFrame;
+import org.haarbiter.common.protocol.NodeAddressMessage;
+import org.haarbiter.common.protocol.PositionKindMessage;
+import org.haarbiter.common.protocol.SightingMessage;
+import org.haarbiter.common.protocol.StateMessage;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Who has one agent's key says what he likes of its member. Each of these once stopped every master, or all agents: the groups of others
+ * must not notice.
+ */
+class HostileAgentTest {
+    /** More than a master takes of one sender without a pause. */
+    private static final int BURST_SIZE = 60;
+
+    @Test
+    void maliciousHeartbeatsDoNotAffectMastersOrOtherMembers(@TempDir Path directory) throws Exception {
+        try (MemoryArbiter arbiter = new MemoryArbiter(directory, MemoryArbiter.RELAXED_TIMING, 3)) {
+            arbiter.startMasters();
+            arbiter.startAgents("a", "b", "c");
+            MemoryServer server = arbiter.server(arbiter.awaitPrimary());
+            long epoch = arbiter.group().epoch();
+            for (String master : List.of("m1", "m2", "m3")) {
+                sendMaliciousReports(arbiter.addresses(master).agents());
+            }
+            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(3);
+            int writes = 0;
+            for (int i = 0; System.nanoTime() < deadline; i++) {
+                writes += server.write("hostile-" + i, 200) ? 1 : 0;
+            }
+            assertThat(writes).as("acknowledged meanwhile").isGreaterThan(100);
+            assertThat(arbiter.errors).isEmpty();
+            assertThat(arbiter.group().epoch()).as("no switch was made").isEqualTo(epoch);
+        }
+    }
+
+    private static void sendMaliciousReports(HostPort port) {
+        // Of another engine than its group: nobody can compare that.
+        send(
+                port,
+                report().setPositionKind(PositionKindMessage.POSITION_MARIADB_GTID)
+                        .setReceived("0-1-5"),
+                1);
+        // As many nodes as fit into a frame, each a new one, with long positions.
+        send(port, oversizedReport(), 3);
+        send(
+                port,
+                report().setPositionKind(PositionKindMessage.POSITION_REPLICATION_OFFSET)
+                        .setReceived("a1:1,".repeat(30_000) + "a1:1"),
+                3);
+        send(port, report().setReceived(" ".repeat(190_000)).setApplied(" ".repeat(190_000)), BURST_SIZE);
+    }
+
+    private static SightingMessage.Builder report() {
+        return SightingMessage.newBuilder()
+                .setGroup(MemoryArbiter.GROUP)
+                .setMember("thief")
+                .setEngine("memory")
+                .setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
+                .setAddress(EndpointMessage.newBuilder().setHost("127.0.0.1").setPort(3_306))
+                .setState(StateMessage.STATE_RUNNING)
+                .setReceiving(true)
+                .setApplying(true)
+                .setPriority(1);
+    }
+
+    private static SightingMessage.Builder oversizedReport() {
+        ClusterNodeMessage.Builder node = ClusterNodeMessage.newBuilder().setName("n");
+        for (int i = 0; i < 300_000; i++) {
+            node.addNodes(NodeAddressMessage.getDefaultInstance());
+        }
+        return report().setNode(node);
+    }
+
+    private static void send(HostPort port, SightingMessage.Builder report, int times) {
+        try (Socket socket = new Socket(port.host(), port.port())) {
+            for (int i = 1; i <= times; i++) {
+                LinkFrame.newBuilder()
+                        .setFormatVersion(FormatVersion.CURRENT)
+                        .setHeartbeat(HeartbeatMessage.newBuilder()
+                                .setSession(7)
+                                .setSequence(i)
+                                .setSighting(report))
+                        .build()
+                        .writeDelimitedTo(socket.getOutputStream());
+            }
+            socket.getOutputStream().flush();
+            socket.setSoTimeout(200);
+            int unused = socket.getInputStream().read();
+        } catch (IOException e) {
+            // Turned away, or not answered, which is as good.
+            assertThat(e).isNotNull();
+        }
+    }
+}

@@ -1,0 +1,335 @@
+package org.haarbiter.inprocess;
+
+import io.prometheus.client.CollectorRegistry;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.daemon.AgentNode;
+import org.haarbiter.agent.daemon.WatchdogReporter;
+import org.haarbiter.agent.engine.memory.MemoryEngine;
+import org.haarbiter.agent.engine.memory.MemoryFleet;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.systemd.SystemdNotifier;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.dns.memory.MemoryDns;
+import org.haarbiter.dns.rfc2136.Rfc2136Settings;
+import org.haarbiter.master.admin.ConsoleSettings;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.observed.DefaultPolicies;
+import org.haarbiter.master.core.observed.FailoverCooldown;
+import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.daemon.MasterNode;
+import org.haarbiter.master.daemon.MasterSettings;
+import org.haarbiter.master.hooks.HookSettings;
+import org.haarbiter.master.raft.RaftStartException;
+import org.jspecify.annotations.Nullable;
+
+/** A whole arbiter in this JVM: real masters, agents, Raft and links on loopback; servers and DNS in memory. */
+final class MemoryArbiter implements AutoCloseable {
+    /** Agents listen at one port, and tests run in several processes at a time. */
+    private static final String NETWORK = "127.9." + Integer.getInteger("fork", 1) + ".";
+
+    static final String GROUP = "orders";
+
+    /** For a busy machine, where what happens is tested, and not how fast. */
+    static final Timing RELAXED_TIMING = new Timing(100, 2_000, 10_000, 500, 10, 250, 1_500, 2, 1_000);
+
+    private static final long TIMEOUT_MILLIS = 60_000;
+
+    final MemoryFleet fleet = new MemoryFleet();
+    final MemoryDns dns = new MemoryDns("test.");
+    final Map<String, MemoryServer> servers = new LinkedHashMap<>();
+    final List<String> errors = new CopyOnWriteArrayList<>();
+    private final Path directory;
+    private final Timing timing;
+    private final TreeMap<String, MasterSettings.Addresses> addresses = new TreeMap<>();
+    private final TreeMap<String, MasterNode> masters = new TreeMap<>();
+    private final TreeMap<String, AgentNode> agents = new TreeMap<>();
+    private final TreeMap<String, CollectorRegistry> registries = new TreeMap<>();
+
+    /** What masters run beside switches that are started from now on. */
+    @Nullable
+    HookSettings hooks;
+
+    /** Whose certificates masters and agents have that are started from now on; null for plain connections. */
+    @Nullable
+    TestCa ca;
+
+    MemoryArbiter(Path directory, Timing timing, int masterCount) throws IOException {
+        this.directory = directory;
+        this.timing = timing;
+        for (int i = 1; i <= masterCount; i++) {
+            addresses.put(
+                    "m" + i,
+                    new MasterSettings.Addresses(freeAddress(), freeAddress(), freeAddress(), "", freeAddress()));
+        }
+    }
+
+    private static HostPort freeAddress() throws IOException {
+        return FreeEndpoint.at("127.78.0.1");
+    }
+
+    void startMasters() throws IOException, RaftStartException {
+        for (String name : addresses.keySet()) {
+            startMaster(name);
+        }
+    }
+
+    void startMaster(String name) throws IOException, RaftStartException {
+        Path home = Files.createDirectories(directory.resolve(name));
+        HostPort zone = new HostPort("127.0.0.1", 53);
+        MasterSettings settings = new MasterSettings(
+                "memory",
+                name,
+                addresses,
+                false,
+                new MasterSettings.Storage(
+                        home.resolve("raft"),
+                        home.resolve("switches.jsonl"),
+                        1_000,
+                        new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
+                timing,
+                new MasterSettings.DecisionSettings(
+                        DefaultPolicies.of(Policy.LOSSLESS),
+                        10_000,
+                        QuorumLossPolicy.HOLD,
+                        5_000,
+                        2 * timing.heartbeatTimeoutMillis(),
+                        MassFailureSettings.defaults(timing.heartbeatTimeoutMillis()),
+                        FailoverCooldown.NONE),
+                new MasterSettings.Dns(
+                        "{group}-rw",
+                        "{group}-ro",
+                        1,
+                        10_000,
+                        500,
+                        1_000,
+                        new Rfc2136Settings("test.", zone, List.of(zone), "key", "hmac-sha256", "c2VjcmV0", 1)),
+                new MasterSettings.Security(
+                        null, tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name), null),
+                hooks,
+                ConsoleSettings.DEFAULTS);
+        CollectorRegistry registry = new CollectorRegistry();
+        registries.put(name, registry);
+        MasterNode node = new MasterNode(settings, dns, registry, SystemdNotifier.none(), (message, cause) -> {
+            cause.printStackTrace();
+            errors.add(message + ": " + cause);
+        });
+        masters.put(name, node);
+        node.start();
+    }
+
+    void stopMaster(String name) {
+        MasterNode node = masters.remove(name);
+        if (node != null) {
+            node.close();
+        }
+    }
+
+    private @Nullable TlsSettings tls(String alias, String subjectAltNames) throws IOException {
+        try {
+            return ca == null ? null : ca.issue(alias, "EC", subjectAltNames);
+        } catch (IOException e) {
+            throw e;
+        } catch (Exception e) {
+            throw new IOException("no certificate for " + alias, e);
+        }
+    }
+
+    /** The first server is the one that the others are told to follow. */
+    void startAgents(String... names) throws IOException {
+        MemoryServer primary = null;
+        for (String name : names) {
+            MemoryServer server = fleet.add(new HostPort(host(servers.size() + 1), 3306));
+            if (primary == null) {
+                primary = server;
+            } else {
+                server.configureSource(primary.address());
+            }
+            servers.put(name, server);
+            startAgent(name);
+        }
+    }
+
+    void startAgent(String name) throws IOException {
+        MemoryServer server = server(name);
+        TlsSettings tlsSettings = tls(
+                "agent-" + name,
+                "ip:" + server.address().host() + ",uri:ha-arbiter://memory/agent/" + GROUP + "/" + name);
+        agents.put(
+                name,
+                new AgentNode(
+                        new MemberIdentity(
+                                GROUP,
+                                name,
+                                "here",
+                                server.address(),
+                                new HostPort(server.address().host(), 7401),
+                                true),
+                        new MemoryEngine(fleet, server),
+                        timing,
+                        0,
+                        directory.resolve("agent-" + name),
+                        addresses.values().stream()
+                                .map(MasterSettings.Addresses::agents)
+                                .toList(),
+                        tlsSettings == null ? null : TlsContext.load(tlsSettings),
+                        WatchdogReporter.none()));
+    }
+
+    void stopAgent(String name) {
+        AgentNode node = agents.remove(name);
+        if (node != null) {
+            node.close();
+        }
+    }
+
+    MemoryServer server(String name) {
+        MemoryServer server = servers.get(name);
+        if (server == null) {
+            throw new IllegalArgumentException("no server " + name);
+        }
+        return server;
+    }
+
+    /** Waits until a master leads; returns its name. */
+    String awaitLeader() {
+        AtomicReference<String> leader = new AtomicReference<>();
+        await("a leader", () -> {
+            leader.set(currentLeader());
+            return leader.get() != null;
+        });
+        return leader.get();
+    }
+
+    /** The master that leads now; null while there is none. */
+    @Nullable
+    String currentLeader() {
+        for (Map.Entry<String, MasterNode> master : masters.entrySet()) {
+            if (master.getValue().loop().query(a -> a.isLeader()).join()) {
+                return master.getKey();
+            }
+        }
+        return null;
+    }
+
+    /** What is refused while the group comes to rest, or has no leader, is asked for again, as a person would. */
+    void command(Command command) {
+        await("to be accepted: " + command, () -> trySubmit(command));
+    }
+
+    private boolean trySubmit(Command command) {
+        return master(awaitLeader())
+                        .loop()
+                        .submitCommand(command)
+                        .join()
+                        .outcome()
+                        .entry()
+                != null;
+    }
+
+    /** The group as some master has it. */
+    @Nullable
+    Group group() {
+        for (MasterNode master : masters.values()) {
+            Group group = master.loop().group(GROUP);
+            if (group != null) {
+                return group;
+            }
+        }
+        return null;
+    }
+
+    /** Waits until the group is steady with a primary other than these, and DNS shows it; returns the primary. */
+    String awaitPrimary(String... excluded) {
+        List<String> oldPrimaries = List.of(excluded);
+        await("a steady primary other than " + oldPrimaries, () -> {
+            Group group = master(awaitLeader()).loop().group(GROUP);
+            return group != null
+                    && group.phase() instanceof Phase.Steady
+                    && !oldPrimaries.contains(group.primary())
+                    && dns.addresses("orders-rw")
+                            .equals(List.of(group.primaryMember().address().host()));
+        });
+        Group group = group();
+        return group == null ? "" : group.primary();
+    }
+
+    MasterSettings.Addresses addresses(String master) {
+        MasterSettings.Addresses found = addresses.get(master);
+        if (found == null) {
+            throw new IllegalArgumentException("no master " + master);
+        }
+        return found;
+    }
+
+    /** The metric of the group's problems with this code and severity on a master; 0 if there is no such series. */
+    double problemCount(String master, ProblemCode code, String severity) {
+        CollectorRegistry registry = registries.get(master);
+        Double count = registry == null
+                ? null
+                : registry.getSampleValue("ha_problems", new String[] {"group", "code", "severity"}, new String[] {
+                    GROUP, code.name(), severity
+                });
+        return count == null ? 0 : count;
+    }
+
+    /** How often a port of a master refused something since it was started last. */
+    double rejectedCount(String master, String port, String reason) {
+        CollectorRegistry registry = registries.get(master);
+        Double count = registry == null
+                ? null
+                : registry.getSampleValue(
+                        "ha_refused_total", new String[] {"port", "reason"}, new String[] {port, reason});
+        return count == null ? 0 : count;
+    }
+
+    MasterNode master(String name) {
+        MasterNode node = masters.get(name);
+        if (node == null) {
+            throw new IllegalArgumentException("no master " + name);
+        }
+        return node;
+    }
+
+    void await(String description, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + TIMEOUT_MILLIS * 1_000_000;
+        while (!condition.getAsBoolean()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new AssertionError("waited " + TIMEOUT_MILLIS + " ms for " + description + "; group: " + group()
+                        + "; faults: " + errors);
+            }
+            Thread.onSpinWait();
+            java.util.concurrent.locks.LockSupport.parkNanos(2_000_000);
+        }
+    }
+
+    /** Where the server of a member listens, from 1. */
+    static String host(int member) {
+        return NETWORK + member;
+    }
+
+    @Override
+    public void close() {
+        agents.values().forEach(AgentNode::close);
+        masters.values().forEach(MasterNode::close);
+    }
+}

@@ -1,0 +1,154 @@
+package org.haarbiter.inprocess;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.state.AuditEvent;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real masters, Raft, links and agents; servers and DNS in memory. */
+class MemoryArbiterTest {
+    @TempDir
+    Path directory;
+
+    private MemoryArbiter arbiter;
+
+    @BeforeEach
+    void start() throws Exception {
+        arbiter = new MemoryArbiter(directory, MemoryArbiter.RELAXED_TIMING, 3);
+        arbiter.startMasters();
+        arbiter.startAgents("a", "b", "c", "d");
+    }
+
+    @AfterEach
+    void stop() {
+        arbiter.close();
+        assertThat(arbiter.errors).isEmpty();
+    }
+
+    @Test
+    void killedPrimaryIsReplacedWithoutDataLoss() throws Exception {
+        assertThat(arbiter.awaitPrimary()).isEqualTo("a");
+        List<String> acknowledged = write("a", 50);
+        arbiter.server("a").kill();
+        String newPrimary = arbiter.awaitPrimary("a");
+        assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
+        acknowledged.addAll(write(newPrimary, 50));
+        assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
+        arbiter.server("a").restart();
+        arbiter.await(
+                "the old primary to follow",
+                () -> arbiter.server("a").payloads().containsAll(acknowledged));
+    }
+
+    @Test
+    void leaderExportsProblemsWithoutAnyStatusRequest() {
+        arbiter.awaitPrimary();
+        arbiter.server("d").kill();
+        arbiter.await(
+                "the metric of the exited replica",
+                () -> arbiter.problemCount(arbiter.awaitLeader(), ProblemCode.SERVER_DOWN, "warning") == 1);
+    }
+
+    @Test
+    void hungPrimaryIsKilledAndReplaced() throws Exception {
+        arbiter.awaitPrimary();
+        List<String> acknowledged = write("a", 20);
+        arbiter.server("a").freeze();
+        String newPrimary = arbiter.awaitPrimary("a");
+        assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
+        assertThat(arbiter.server("a").write("late", 10)).isFalse();
+    }
+
+    @Test
+    void failsOverWhenLeaderAndPrimaryDieTogether() throws Exception {
+        arbiter.awaitPrimary();
+        List<String> acknowledged = write("a", 20);
+        String leader = arbiter.awaitLeader();
+        arbiter.stopMaster(leader);
+        arbiter.server("a").kill();
+        String newPrimary = arbiter.awaitPrimary("a");
+        assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
+        arbiter.startMaster(leader);
+        arbiter.server(newPrimary).kill();
+        assertThat(arbiter.awaitPrimary("a", newPrimary)).isNotEmpty();
+    }
+
+    @Test
+    void agentRestartDoesNotTriggerFailover() throws Exception {
+        arbiter.awaitPrimary();
+        arbiter.stopAgent("a");
+        arbiter.startAgent("a");
+        write("a", 20);
+        assertThat(arbiter.awaitPrimary()).isEqualTo("a");
+    }
+
+    @Test
+    void manualPromotionRecordsEveryStep() throws Exception {
+        arbiter.awaitPrimary();
+        List<String> acknowledged = write("a", 20);
+        arbiter.command(new Command.Promote(MemoryArbiter.GROUP, "c", false, "me@here", "rehearsal"));
+        assertThat(arbiter.awaitPrimary("a")).isEqualTo("c");
+        assertThat(arbiter.server("c").payloads()).containsAll(acknowledged);
+        acknowledged.addAll(write("c", 20));
+        arbiter.await(
+                "the old primary to follow",
+                () -> arbiter.server("a").payloads().containsAll(acknowledged));
+        arbiter.await(
+                "every step of epoch 2 on every master",
+                () -> List.of("m1", "m2", "m3").stream()
+                        .allMatch(m -> eventKinds(m)
+                                .containsAll(List.of(
+                                        "group-adopted",
+                                        "switch-started",
+                                        "candidate-chosen",
+                                        "switch-completed",
+                                        "names-published"))));
+    }
+
+    @Test
+    void fencedReplicaIsExcludedUntilUnfenced() throws Exception {
+        arbiter.awaitPrimary();
+        List<String> acknowledged = write("a", 20);
+        arbiter.command(new Command.Fence(MemoryArbiter.GROUP, "b", "me@here", "its disk is replaced"));
+        arbiter.await(
+                "it to count no more", () -> eventKinds(arbiter.awaitLeader()).contains("member-away"));
+        acknowledged.addAll(write("a", 20));
+        assertThat(arbiter.server("b").payloads()).hasSizeLessThan(acknowledged.size());
+        arbiter.server("a").kill();
+        String newPrimary = arbiter.awaitPrimary("a");
+        assertThat(newPrimary).isNotEqualTo("b");
+        assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
+        arbiter.command(new Command.Unfence(MemoryArbiter.GROUP, "b", "me@here", "it has a new disk"));
+        arbiter.await("it to follow again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
+    }
+
+    private List<String> eventKinds(String master) {
+        return arbiter.master(master).loop().state().recentEvents().stream()
+                .map(AuditEvent::kind)
+                .toList();
+    }
+
+    private List<String> write(String name, int count) throws InterruptedException {
+        MemoryServer server = arbiter.server(name);
+        List<String> written = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            String payload = name + "-" + i;
+            // The server may still be on its way to open, or its replicas to follow: a client tries again.
+            for (int attempt = 0; !server.write(payload, 200); attempt++) {
+                payload = name + "-" + i + "-again-" + attempt;
+                assertThat(attempt).as("attempts to write to %s", name).isLessThan(150);
+            }
+            written.add(payload);
+        }
+        return written;
+    }
+}

@@ -1,0 +1,122 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.testkit.DatabaseServer;
+
+/** Clients of one server, each on one connection of its own, that insert until they are refused or stopped. */
+final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable {
+    private final List<Thread> threads = new ArrayList<>();
+    private final List<ClientFactory.Client> connections = new ArrayList<>();
+    private final AtomicLong nextId;
+    private final boolean waitForReplica;
+    private volatile boolean stopped;
+    private volatile long pauseNanos;
+
+    /** Each row that the server said yes to, with the time of the answer. */
+    final Map<Long, Long> acknowledged = new ConcurrentHashMap<>();
+
+    private final AtomicLong lastSentNanos = new AtomicLong(Long.MIN_VALUE);
+
+    /** When each client's connection ended or refused it. */
+    final Map<Integer, Long> stoppedAt = new ConcurrentHashMap<>();
+
+    ConcurrentWriters(EngineNode<S> node, int clients, long firstId) throws ClientException {
+        nextId = new AtomicLong(firstId);
+        waitForReplica = node.waitForReplica;
+        for (int i = 0; i < clients; i++) {
+            connections.add(node.connect());
+        }
+        connections.forEach(this::start);
+    }
+
+    /** One more client. */
+    void add(EngineNode<S> node) throws ClientException {
+        ClientFactory.Client connection = node.connect();
+        connections.add(connection);
+        start(connection);
+    }
+
+    private void start(ClientFactory.Client connection) {
+        int number = threads.size();
+        Thread thread = new Thread(() -> write(number, connection), "writer-" + number);
+        thread.setDaemon(true);
+        thread.start();
+        threads.add(thread);
+    }
+
+    private void write(int number, ClientFactory.Client connection) {
+        try {
+            while (!stopped) {
+                long id = nextId.getAndIncrement();
+                long sentNanos = System.nanoTime();
+                connection.write(id, waitForReplica);
+                acknowledged.put(id, System.nanoTime());
+                lastSentNanos.accumulateAndGet(sentNanos, Math::max);
+                LockSupport.parkNanos(pauseNanos);
+            }
+        } catch (ClientException e) {
+            stoppedAt.put(number, System.nanoTime());
+        }
+    }
+
+    /** Each client waits so long after a write, so that a server that comes later can catch up with them. */
+    ConcurrentWriters<S> withPause(int millis) {
+        pauseNanos = millis * 1_000_000L;
+        return this;
+    }
+
+    ConcurrentWriters<S> awaitAcknowledged(int rows) {
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        while (acknowledged.size() < rows) {
+            assertThat(System.nanoTime())
+                    .as("%d rows acknowledged", acknowledged.size())
+                    .isLessThan(deadline);
+            Thread.onSpinWait();
+        }
+        return this;
+    }
+
+    void awaitStopped() throws InterruptedException {
+        for (Thread thread : threads) {
+            thread.join(EngineNode.TIMEOUT.toMillis());
+            assertThat(thread.isAlive()).as(thread.getName() + " still waits").isFalse();
+        }
+    }
+
+    /** When the last of the writes was sent that were acknowledged: no client that is kept waiting for a processor makes it later. */
+    long lastSentNanos() {
+        return lastSentNanos.get();
+    }
+
+    long lastAcknowledgedNanos() {
+        return acknowledged.values().stream().mapToLong(Long::longValue).max().orElseThrow();
+    }
+
+    @Override
+    public void close() {
+        stopped = true;
+        try {
+            for (Thread thread : threads) {
+                thread.join(EngineNode.TIMEOUT.toMillis());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted while the writers were ending", e);
+        }
+        for (ClientFactory.Client connection : connections) {
+            try {
+                connection.close();
+            } catch (ClientException e) {
+                // The test has ended this connection's server.
+                assertThat(connection).isNotNull();
+            }
+        }
+    }
+}

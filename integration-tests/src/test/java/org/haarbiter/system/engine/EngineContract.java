@@ -1,0 +1,1000 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.haarbiter.agent.daemon.AgentLoop;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.common.model.ConnectivityFailure;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.TestAccount;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What every engine must do, on real servers. Prints how long the steps of a failover took. */
+abstract class EngineContract<S extends DatabaseServer> {
+    static final int HUNG_MILLIS = 300;
+    static final Duration REBUILD_TIMEOUT = Duration.ofSeconds(90);
+
+    @TempDir
+    Path workDir;
+
+    final List<AutoCloseable> resources = new ArrayList<>();
+    final List<EngineNode<S>> nodes = new ArrayList<>();
+
+    abstract ReplicatedGroup<S> startGroup(Path directory, List<HostPort> addresses) throws Exception;
+
+    /** An engine beside the server, with this password. */
+    abstract Engine newEngine(S server, String password);
+
+    abstract ClientFactory<S> clientFactory();
+
+    abstract String addressPrefix();
+
+    /** How many acknowledgements commits of a lossless group wait for by the server's own settings. */
+    abstract int requiredAcks();
+
+    final EngineNode<S> newNode(S server, Engine engine) {
+        engine.markAdopted();
+        return new EngineNode<>(server, engine, clientFactory());
+    }
+
+    final EngineNode<S> newNode(S server, String password) {
+        return newNode(server, newEngine(server, password));
+    }
+
+    @AfterEach
+    void closeAll() throws Exception {
+        for (EngineNode<S> node : nodes) {
+            node.close();
+        }
+        for (AutoCloseable resource : resources) {
+            resource.close();
+        }
+    }
+
+    final void startNodes(int count) throws Exception {
+        List<HostPort> addresses = new ArrayList<>();
+        for (int i = 1; i <= count; i++) {
+            addresses.add(new HostPort(addressPrefix() + i, 24_316));
+        }
+        ReplicatedGroup<S> group = startGroup(workDir, addresses);
+        resources.add(group);
+        for (S server : group.servers()) {
+            EngineNode<S> node = newNode(server, TestAccount.AGENT.password());
+            nodes.add(node);
+            node.awaitState(ServerState.RUNNING);
+        }
+    }
+
+    /** The first is the open primary; the others follow and acknowledge. */
+    void startLosslessGroup(int count) throws Exception {
+        startNodes(count);
+        EngineNode<S> primary = nodes.get(0);
+        for (EngineNode<S> replica : nodes.subList(1, count)) {
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        }
+        primary.engine.promote(new PromoteRequest(1, "", requiredAcks()), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        nodes.forEach(node -> node.waitForReplica = true);
+        for (EngineNode<S> replica : nodes.subList(1, count)) {
+            replica.await("receiving", Observation::receiving);
+        }
+        primary.await("acknowledgers", obs -> obs.syncReplicas() == count - 1);
+    }
+
+    final Position position(EngineNode<S> node, String text) {
+        return node.engine.capabilities().positionKind().parse(text);
+    }
+
+    static boolean succeeds(String... command) throws Exception {
+        return new ProcessBuilder(command).start().waitFor() == 0;
+    }
+
+    static long millisSince(long nanos) {
+        return (System.nanoTime() - nanos) / 1_000_000;
+    }
+
+    final void printDuration(String description, long fromNanos, long toNanos) {
+        System.out.printf("%s: %s: %.1f ms%n", getClass().getSimpleName(), description, (toNanos - fromNanos) / 1e6);
+    }
+
+    static <S extends DatabaseServer> Set<Long> rows(EngineNode<S> node) {
+        return node.rows();
+    }
+
+    @Test
+    @Tag("gate")
+    void fencedServerIsPromotedDrainedAndPromotedAgain() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        Observation fenced = node.probe();
+        assertThat(fenced.writable()).isFalse();
+        assertThat(fenced.source()).isNull();
+        assertThat(fenced.instance()).isNotEmpty();
+        assertThat(fenced.serverId()).isNotEmpty();
+        assertThat(fenced.version()).isNotEmpty();
+        assertThat(fenced.problems()).isEmpty();
+        assertThatThrownBy(() -> node.write(1)).isInstanceOf(ClientException.class);
+
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        assertThat(node.probe().writable()).isTrue();
+        assertThat(node.probe().requiredAcks()).isZero();
+        node.write(1);
+
+        node.engine.drain(EngineNode.TIMEOUT);
+        assertThat(node.probe().writable()).isFalse();
+        // Asked for twice, it finds its work done.
+        assertThat(Objects.requireNonNull(node.engine.drain(EngineNode.TIMEOUT)).received())
+                .isEqualTo(node.probe().received());
+        assertThatThrownBy(() -> node.write(2)).isInstanceOf(ClientException.class);
+
+        String target = node.probe().received();
+        assertThat(target).isNotEmpty();
+        node.engine.promote(new PromoteRequest(2, target, 0), () -> true, EngineNode.TIMEOUT);
+        node.engine.finishPromotion(EngineNode.TIMEOUT);
+        node.write(2);
+        assertThat(position(node, node.probe().received()).covers(position(node, target)))
+                .isTrue();
+    }
+
+    @Test
+    @Tag("gate")
+    void blockedDrainThrowsAndLeavesServerWritable() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        try (AutoCloseable blocker = blockDrain(node.server)) {
+            assertThat(blocker).isNotNull();
+            assertThatThrownBy(() -> node.engine.drain(Duration.ofMillis(300)))
+                    .isInstanceOf(EngineException.class)
+                    .hasMessageContaining("writes are open");
+        }
+        node.awaitState(ServerState.RUNNING);
+        assertThat(node.probe().writable()).isTrue();
+        node.write(1);
+    }
+
+    /** Keeps the server from refusing writes, until it is closed. */
+    abstract AutoCloseable blockDrain(S server) throws Exception;
+
+    @Test
+    @Tag("gate")
+    void promotionWithoutLeaseLeavesServerFenced() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        assertThatThrownBy(() -> node.engine.promote(new PromoteRequest(7, "", 0), () -> false, EngineNode.TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("epoch 7");
+        assertThat(node.probe().writable()).isFalse();
+        assertThatThrownBy(() -> node.write(1)).isInstanceOf(ClientException.class);
+    }
+
+    @Test
+    @Tag("gate")
+    void promotionToUnreachablePositionLeavesServerFenced() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        assertThatThrownBy(() -> node.engine.promote(
+                        new PromoteRequest(1, unreachablePosition(), 0), () -> true, Duration.ofMillis(500)))
+                .isInstanceOf(EngineException.class);
+        assertThat(node.probe().writable()).isFalse();
+    }
+
+    abstract String unreachablePosition();
+
+    @Test
+    @Tag("gate")
+    void exitIsDetectedAndRestartIsNewInstance() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        Observation before = node.probe();
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(node, 16, 1).awaitAcknowledged(50)) {
+            long killedAt = System.nanoTime();
+            node.server.kill9();
+            EngineNode.ExitEvent exit = node.exits.poll(10, TimeUnit.SECONDS);
+            assertThat(exit).isNotNull();
+            printDuration("death noticed (" + exit.evidence() + ")", killedAt, exit.nanos());
+            assertThat(exit.instance()).isEqualTo(before.instance());
+            Observation dead = node.probe();
+            assertThat(dead.state()).isEqualTo(ServerState.DEAD);
+            assertThat(dead.instance()).isEqualTo(before.instance());
+            assertThat(dead.writable()).isFalse();
+            assertThat(dead.serverId()).isEqualTo(before.serverId());
+            writers.awaitStopped();
+            printDuration(
+                    "last of 16 clients noticed",
+                    killedAt,
+                    writers.stoppedAt.values().stream()
+                            .mapToLong(Long::longValue)
+                            .max()
+                            .orElseThrow());
+        }
+        node.engine.fence(EngineNode.TIMEOUT);
+        node.server.awaitExit(EngineNode.TIMEOUT);
+        assertThat(node.probe().state()).isEqualTo(ServerState.DEAD);
+        node.server.start();
+        Observation starting = node.await(
+                "another instance",
+                obs -> obs.state() != ServerState.UNKNOWN && !obs.instance().equals(before.instance()));
+        assertThat(starting.state()).isIn(ServerState.STARTING, ServerState.RUNNING);
+        Observation running = node.awaitState(ServerState.RUNNING);
+        assertThat(running.writable()).isFalse();
+        assertThat(running.serverId()).isEqualTo(before.serverId());
+        assertThat(node.exits).isEmpty();
+    }
+
+    @Test
+    @Tag("gate")
+    void frozenServerIsHungUntilThawed() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        Observation before = node.probe();
+        node.server.freeze();
+        long frozenAt = System.nanoTime();
+        Observation hung = node.awaitState(ServerState.HUNG);
+        assertThat(millisSince(frozenAt)).isGreaterThanOrEqualTo(HUNG_MILLIS - 100);
+        assertThat(hung.instance()).isEqualTo(before.instance());
+        assertThat(hung.detail()).contains("hasn't answered");
+        node.server.thaw();
+        assertThat(node.awaitState(ServerState.RUNNING).instance()).isEqualTo(before.instance());
+        assertThat(node.exits).isEmpty();
+    }
+
+    @Test
+    @Tag("gate")
+    void frozenServerIsFencedByKill() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        node.server.freeze();
+        long start = System.nanoTime();
+        node.engine.fence(EngineNode.TIMEOUT);
+        printDuration("fence of a frozen server", start, System.nanoTime());
+        assertThat(node.exits.poll(10, TimeUnit.SECONDS)).isNotNull();
+        assertThat(node.probe().state()).isEqualTo(ServerState.DEAD);
+    }
+
+    @Test
+    @Tag("gate")
+    void wrongCredentialsYieldUnknownState() throws Exception {
+        startNodes(1);
+        EngineNode<S> unauthenticated = newNode(nodes.get(0).server, "wrong");
+        nodes.add(unauthenticated);
+        Observation obs = unauthenticated.probe();
+        assertThat(obs.state()).isEqualTo(ServerState.UNKNOWN);
+        assertThat(obs.detail())
+                .contains("/etc/ha-arbiter/agent.yaml", TestAccount.AGENT.user(), grantStatementPrefix());
+        assertThat(unauthenticated.probe().state()).isEqualTo(ServerState.UNKNOWN);
+    }
+
+    /** What the statement begins with that gives the agent's account its rights. */
+    abstract String grantStatementPrefix();
+
+    @Test
+    @Tag("gate")
+    void connectivityCheckPredictsReplicationFailures() throws Exception {
+        startNodes(2);
+        EngineNode<S> source = nodes.get(0);
+        EngineNode<S> node = nodes.get(1);
+        HostPort sourceAddress = source.server.address();
+        // One that is fenced takes the account as well.
+        assertThat(node.engine.checkConnectivity(sourceAddress, EngineNode.TIMEOUT))
+                .isNull();
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        assertThat(node.engine.checkConnectivity(sourceAddress, EngineNode.TIMEOUT))
+                .isNull();
+        assertThat(connectivityFailure(node, node.server.address()).reason()).contains("own address");
+        assertThat(connectivityFailure(node, new HostPort(sourceAddress.host(), 9)))
+                .matches(failure -> !failure.rejected()
+                        && failure.reason().contains("nobody listens at " + sourceAddress.host() + ":9"));
+        changeReplicationPassword(source.server);
+        assertThat(connectivityFailure(node, sourceAddress))
+                .matches(failure -> failure.rejected() && failure.reason().contains("can't log in there"))
+                .doesNotMatch(failure -> failure.reason().contains(TestAccount.REPLICATION.password()));
+    }
+
+    private static ConnectivityFailure connectivityFailure(EngineNode<?> node, HostPort server) {
+        return Objects.requireNonNull(node.engine.checkConnectivity(server, EngineNode.TIMEOUT));
+    }
+
+    abstract void changeReplicationPassword(S server) throws Exception;
+
+    @Test
+    @Tag("gate")
+    void killTerminatesServer() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        node.probe();
+        node.engine.kill();
+        assertThat(node.exits.poll(10, TimeUnit.SECONDS)).isNotNull();
+        node.server.awaitExit(EngineNode.TIMEOUT);
+    }
+
+    @Test
+    @Tag("gate")
+    void neverReachedServerIsUnknown() throws Exception {
+        startNodes(1);
+        nodes.get(0).server.kill9();
+        nodes.get(0).server.awaitExit(EngineNode.TIMEOUT);
+        EngineNode<S> newAgent = newNode(nodes.get(0).server, TestAccount.AGENT.password());
+        nodes.add(newAgent);
+        assertThat(newAgent.probe().state()).isEqualTo(ServerState.UNKNOWN);
+        assertThat(newAgent.probe().detail()).contains("never reached");
+        assertThat(nodes.get(0).awaitState(ServerState.DEAD).detail()).contains("ended");
+    }
+
+    @Test
+    @Tag("gate")
+    void unsafeSettingIsReportedWithRemedy() throws Exception {
+        startNodes(1);
+        S server = nodes.get(0).server;
+        applyUnsafeSetting(server);
+        // A second agent beside the same server would have a problem of its own: the port for copies is taken.
+        nodes.remove(0).close();
+        EngineNode<S> newAgent = newNode(server, TestAccount.AGENT.password());
+        nodes.add(newAgent);
+        Observation obs = newAgent.await("problems", o -> !o.problems().isEmpty());
+        assertThat(obs.problems()).hasSize(1);
+        assertThat(obs.problems().get(0))
+                .returns(ProblemCode.UNSAFE_SERVER_SETTING, Problem::code)
+                .asString()
+                .contains(unsafeSettingMessage(), "configuration file");
+    }
+
+    abstract void applyUnsafeSetting(S server) throws Exception;
+
+    /** What is said of it. */
+    abstract String unsafeSettingMessage();
+
+    private static void connectOneMore(EngineNode<?> node, List<ClientFactory.Client> clients) {
+        try {
+            clients.add(node.connect());
+        } catch (ClientException e) {
+            assertThat(clients).isNotEmpty();
+        }
+    }
+
+    @Test
+    @Tag("gate")
+    void serverAtConnectionLimitIsRefusing() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        limitConnections(node.server, 20);
+        List<ClientFactory.Client> clients = new ArrayList<>();
+        try {
+            assertThatThrownBy(() -> {
+                        for (int i = 0; i < 30; i++) {
+                            clients.add(node.connect());
+                        }
+                    })
+                    .isInstanceOf(ClientException.class);
+            Observation full = node.await("it turns clients away", obs -> {
+                // The agent's own sessions come and go: what they leave free is taken, too.
+                connectOneMore(node, clients);
+                return obs.state() == ServerState.REFUSING;
+            });
+            assertThat(full.detail()).contains(connectionsSetting() + " is 20");
+            // An agent that starts now names the limit too, whether or not it gets a connection.
+            try (EngineNode<S> newAgent = newNode(node.server, TestAccount.AGENT.password())) {
+                newAgent.await("the limit as the cause", obs -> {
+                    connectOneMore(node, clients);
+                    return obs.state() == ServerState.REFUSING && obs.detail().contains(connectionsSetting());
+                });
+            }
+        } finally {
+            for (ClientFactory.Client client : clients) {
+                client.close();
+            }
+        }
+        node.awaitState(ServerState.RUNNING);
+    }
+
+    abstract void limitConnections(S server, int limit) throws Exception;
+
+    abstract String connectionsSetting();
+
+    @Test
+    @Tag("gate")
+    void failoverLosesNoAcknowledgedWrite() throws Exception {
+        startLosslessGroup(3);
+        EngineNode<S> oldPrimary = nodes.get(0);
+        for (EngineNode<S> node : nodes) {
+            node.await("the source heard", obs -> obs.source() == null || obs.sourceLastSeenMillis() >= 0);
+        }
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(oldPrimary, 16, 1).awaitAcknowledged(400)) {
+            long killedAt = System.nanoTime();
+            oldPrimary.server.kill9();
+            EngineNode.ExitEvent exit = oldPrimary.exits.poll(10, TimeUnit.SECONDS);
+            assertThat(exit).isNotNull();
+            printDuration("death noticed", killedAt, exit.nanos());
+            List<EngineNode<S>> replicas = nodes.subList(1, 3);
+            for (EngineNode<S> replica : replicas) {
+                long start = System.nanoTime();
+                Observation sealResult = Objects.requireNonNull(replica.engine.seal(EngineNode.TIMEOUT));
+                printDuration("seal", start, System.nanoTime());
+                // What the seal itself saw is final: a look after it finds the same position.
+                assertThat(sealResult.receiving()).isFalse();
+                assertThat(sealResult.received()).isEqualTo(replica.probe().received());
+            }
+            Observation firstProbe = replicas.get(0).probe();
+            Observation secondProbe = replicas.get(1).probe();
+            assertThat(firstProbe.receiving()).isFalse();
+            boolean firstIsAhead = position(replicas.get(0), firstProbe.received())
+                    .covers(position(replicas.get(0), secondProbe.received()));
+            EngineNode<S> winner = replicas.get(firstIsAhead ? 0 : 1);
+            EngineNode<S> loser = replicas.get(firstIsAhead ? 1 : 0);
+            String target = firstIsAhead ? firstProbe.received() : secondProbe.received();
+            long start = System.nanoTime();
+            winner.engine.promote(new PromoteRequest(2, target, requiredAcks()), () -> true, EngineNode.TIMEOUT);
+            printDuration("promote", start, System.nanoTime());
+            start = System.nanoTime();
+            loser.engine.follow(new FollowRequest(winner.server.address(), true), EngineNode.TIMEOUT);
+            printDuration("follow (repoint)", start, System.nanoTime());
+            awaitReplicating(loser, winner);
+            winner.write(1_000_000);
+            printDuration("kill to first acknowledged write", killedAt, System.nanoTime());
+            winner.engine.finishPromotion(EngineNode.TIMEOUT);
+            assertThat(winner.probe().source()).isNull();
+            assertThat(winner.probe().requiredAcks()).isEqualTo(requiredAcks());
+            assertThat(winner.probe().writable()).isTrue();
+            writers.awaitStopped();
+            assertThat(rows(winner)).containsAll(writers.acknowledged.keySet()).contains(1_000_000L);
+            awaitRow(loser, 1_000_000);
+            assertThat(rows(loser)).containsAll(writers.acknowledged.keySet());
+        }
+    }
+
+    /** Gives the order again until it shows, as the agent does. */
+    final void awaitReplicating(EngineNode<S> replica, EngineNode<S> source) throws Exception {
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        while (true) {
+            Observation obs = replica.probe();
+            if (obs.receiving() && source.server.address().equals(obs.source())) {
+                return;
+            }
+            assertThat(System.nanoTime()).as("following, last seen: %s", obs).isLessThan(deadline);
+            TimeUnit.MILLISECONDS.sleep(5);
+            replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+        }
+    }
+
+    static void awaitRow(EngineNode<?> node, long id) throws Exception {
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        while (!node.rows().contains(id)) {
+            assertThat(System.nanoTime()).isLessThan(deadline);
+            TimeUnit.MILLISECONDS.sleep(2);
+        }
+    }
+
+    @Test
+    @Tag("gate")
+    void fenceUnderLoadStopsAcknowledgements() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<S> primary = nodes.get(0);
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(primary, 16, 1).awaitAcknowledged(200)) {
+            long start = System.nanoTime();
+            primary.engine.fence(EngineNode.TIMEOUT);
+            long fencedAt = System.nanoTime();
+            printDuration("fence under load", start, fencedAt);
+            writers.awaitStopped();
+            assertThat(writers.lastSentNanos()).as("sent, and acknowledged").isLessThan(fencedAt);
+            assertThat(primary.probe().writable()).isFalse();
+            assertThatThrownBy(() -> primary.write(2_000_000)).isInstanceOf(ClientException.class);
+        }
+        fence(primary);
+        assertThat(primary.probe().writable()).isFalse();
+    }
+
+    @Test
+    @Tag("gate")
+    void fenceDisconnectsClientsWaitingForAcks() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<S> primary = nodes.get(0);
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(primary, 8, 1).awaitAcknowledged(100)) {
+            blockCommits(writers, primary, nodes.get(1));
+            int acknowledged = writers.acknowledged.size();
+            long start = System.nanoTime();
+            fence(primary);
+            printDuration("fence with commits that wait", start, System.nanoTime());
+            writers.awaitStopped();
+            assertThat(writers.acknowledged).hasSize(acknowledged);
+        }
+        Observation after = primary.probe();
+        assertThat(after.writable()).isFalse();
+        // What waited is in its log: a position without it would be taken for a part of the new primary's history.
+        if (!sealUnlessKilled(primary)) {
+            primary.server.awaitExit(EngineNode.TIMEOUT);
+            primary.server.start();
+        }
+        Observation sealed = primary.awaitState(ServerState.RUNNING);
+        assertThat(sealed.writable()).isFalse();
+        Observation replica =
+                nodes.get(1).await("all applied", obs -> obs.applied().equals(obs.received()));
+        assertThat(position(primary, replica.received()).covers(position(primary, sealed.received())))
+                .isFalse();
+    }
+
+    /**
+     * Seals with the agent's own command timeout, and retries as the agent does. With a generous timeout this test missed a seal whose
+     * attempts all timed out just before the server's response.
+     *
+     * @return false if the server was killed instead
+     */
+    private static boolean sealUnlessKilled(EngineNode<?> node) {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                node.engine.seal(Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS));
+                return true;
+            } catch (EngineException e) {
+                if (node.probe().state() == ServerState.DEAD) {
+                    return false;
+                }
+                assertThat(attempt).as("attempts to seal: %s", e.getMessage()).isLessThan(5);
+                LockSupport.parkNanos(100_000_000);
+            }
+        }
+    }
+
+    /** Nobody acknowledges any more: all clients come to wait, one of them for a write that no replica has received. */
+    private void blockCommits(ConcurrentWriters<S> writers, EngineNode<S> primary, EngineNode<S> onlyReplica)
+            throws Exception {
+        onlyReplica.engine.seal(EngineNode.TIMEOUT);
+        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        // The others' last writes may have come in before the seal, and only the answer to them not gone out.
+        writers.add(primary);
+        long quietSince = System.nanoTime();
+        while (System.nanoTime() - Math.max(quietSince, writers.lastAcknowledgedNanos()) < 300_000_000L) {
+            Thread.onSpinWait();
+        }
+    }
+
+    @Test
+    @Tag("gate")
+    void primaryFencedWithWaitingCommitsCanBePromotedAgain() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<S> primary = nodes.get(0);
+        EngineNode<S> replica = nodes.get(1);
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(primary, 8, 1).awaitAcknowledged(100)) {
+            blockCommits(writers, primary, replica);
+            fence(primary);
+            writers.awaitStopped();
+        }
+        // Clients, and replicas, are cut off: nobody attaches before writes are open.
+        long start = System.nanoTime();
+        primary.engine.promote(new PromoteRequest(1, "", requiredAcks()), () -> true, EngineNode.TIMEOUT);
+        printDuration("opening again with commits that wait", start, System.nanoTime());
+        // What waited is let go now, and with it a fence's read-only that still waited for it.
+        replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(replica, primary);
+        primary.write(2_000_000);
+        assertThat(primary.probe().writable()).isTrue();
+        awaitRow(replica, 2_000_000);
+        assertThat(rows(replica)).isEqualTo(rows(primary));
+    }
+
+    @Test
+    @Tag("gate")
+    void sealWithFrozenSourceIsFinal() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<S> primary = nodes.get(0);
+        EngineNode<S> replica = nodes.get(1);
+        try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(primary, 4, 1).awaitAcknowledged(100)) {
+            primary.server.freeze();
+            long start = System.nanoTime();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            printDuration("seal against a frozen source", start, System.nanoTime());
+            Observation sealed = replica.probe();
+            assertThat(sealed.receiving()).isFalse();
+            long before = writers.acknowledged.size();
+            primary.server.thaw();
+            replica.await("everything applied", obs -> obs.applied().equals(obs.received()));
+            assertThat(replica.probe().received()).isEqualTo(sealed.received());
+            // Each client may still get the one answer that was under way.
+            assertThat((long) writers.acknowledged.size()).isLessThanOrEqualTo(before + 4);
+            replica.await("all that was acknowledged", obs -> rows(replica).containsAll(writers.acknowledged.keySet()));
+            fence(primary);
+            writers.awaitStopped();
+        }
+    }
+
+    @Test
+    @Tag("gate")
+    void replicaAttachesRepointsAndSwitchesOver() throws Exception {
+        startNodes(3);
+        EngineNode<S> first = nodes.get(0);
+        EngineNode<S> second = nodes.get(1);
+        EngineNode<S> third = nodes.get(2);
+        first.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        second.engine.follow(new FollowRequest(first.server.address(), false), EngineNode.TIMEOUT);
+        second.await("receiving", Observation::receiving);
+        first.write(1);
+        awaitRow(second, 1);
+        second.await("heard", obs -> obs.sourceLastSeenMillis() >= 0 && obs.lagMillis() == 0);
+
+        // From nothing: the third forgets what a DBA has told it.
+        third.engine.finishPromotion(EngineNode.TIMEOUT);
+        assertThat(third.probe().source()).isNull();
+        third.engine.follow(new FollowRequest(first.server.address(), false), EngineNode.TIMEOUT);
+        third.await("receiving", Observation::receiving);
+        awaitRow(third, 1);
+
+        // Chained under the second, then acknowledging.
+        third.engine.follow(new FollowRequest(second.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(third, second);
+        first.write(2);
+        awaitRow(third, 2);
+        assertThat(third.probe().problems()).isEmpty();
+        assertThatThrownBy(() -> third.write(3)).isInstanceOf(ClientException.class);
+
+        // A planned switch: the candidate receives until it opens, and no longer; the old primary follows it.
+        Observation drained = Objects.requireNonNull(first.engine.drain(EngineNode.TIMEOUT));
+        assertThat(drained.writable()).isFalse();
+        String target = drained.received();
+        assertThat(target).isEqualTo(first.probe().received());
+        second.await("holding everything", o -> position(second, o.received()).covers(position(second, target)));
+        assertThat(second.probe().receiving()).isTrue();
+        assertThatThrownBy(() -> second.engine.promote(
+                        new PromoteRequest(2, target, requiredAcks()), () -> false, EngineNode.TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("epoch 2");
+        assertThat(second.probe().writable()).isFalse();
+        second.engine.promote(new PromoteRequest(2, target, requiredAcks()), () -> true, EngineNode.TIMEOUT);
+        assertThat(second.probe().writable()).isTrue();
+        assertThat(second.probe().receiving()).isFalse();
+        first.engine.follow(new FollowRequest(second.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(first, second);
+        second.engine.finishPromotion(EngineNode.TIMEOUT);
+        second.write(4);
+        awaitRow(first, 4);
+        second.engine.setRequiredAcks(requiredAcks(), 0, EngineNode.TIMEOUT);
+        assertThat(second.probe().requiredAcks()).isZero();
+        assertThatThrownBy(() -> second.engine.setRequiredAcks(2, 1, EngineNode.TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("somebody else has changed it");
+        assertThat(second.probe().requiredAcks()).isZero();
+        second.engine.setRequiredAcks(0, 1, EngineNode.TIMEOUT);
+        assertThat(second.probe().requiredAcks()).isEqualTo(1);
+    }
+
+    /** The first was the primary and has rows 101 to 107 beyond the second, which is the primary now and has row 200. */
+    void startDivergedGroup() throws Exception {
+        startNodes(2);
+        EngineNode<S> oldPrimary = nodes.get(0);
+        EngineNode<S> primary = nodes.get(1);
+        oldPrimary.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.engine.follow(new FollowRequest(oldPrimary.server.address(), false), EngineNode.TIMEOUT);
+        primary.await("receiving", Observation::receiving);
+        for (int id = 1; id <= 5; id++) {
+            oldPrimary.write(id);
+        }
+        awaitRow(primary, 5);
+        primary.engine.seal(EngineNode.TIMEOUT);
+        for (int id = 101; id <= 107; id++) {
+            oldPrimary.write(id);
+            if (id == 103) {
+                betweenErrantWrites(oldPrimary.server);
+            }
+        }
+        fence(oldPrimary);
+        oldPrimary.engine.seal(EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(2, primary.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        primary.write(200);
+    }
+
+    /** Between the writes of which the surplus consists. */
+    abstract void betweenErrantWrites(S server) throws Exception;
+
+    @Test
+    @Tag("gate")
+    void errantTransactionsOfOldPrimaryAreExported() throws Exception {
+        startDivergedGroup();
+        EngineNode<S> oldPrimary = nodes.get(0);
+        String primaryPosition = nodes.get(1).probe().received();
+        Path directory = workDir.resolve("surplus");
+        assertThatThrownBy(() -> nodes.get(1).engine.exportErrantTransactions("", directory, EngineNode.TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("must be fenced");
+
+        long start = System.nanoTime();
+        ErrantTransactions errant = Objects.requireNonNull(
+                oldPrimary.engine.exportErrantTransactions(primaryPosition, directory, EngineNode.TIMEOUT));
+        printDuration("surplus saved", start, System.nanoTime());
+        assertThat(errant.bytes()).isEqualTo(Files.size(errant.file()));
+        List<Path> files = listFiles(directory);
+        assertThat(files).contains(errant.file());
+        for (Path file : files) {
+            assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
+                    .isEqualTo("rw-------");
+        }
+
+        // Asked again, also when the primary has gone on meanwhile.
+        nodes.get(1).write(201);
+        assertThat(oldPrimary.engine.exportErrantTransactions(
+                        nodes.get(1).probe().received(), directory, EngineNode.TIMEOUT))
+                .isEqualTo(errant);
+        assertThat(listFiles(directory)).isEqualTo(files);
+        assertThat(oldPrimary.engine.exportErrantTransactions(
+                        oldPrimary.probe().received(), directory, EngineNode.TIMEOUT))
+                .isNull();
+        verifyExport(errant);
+
+        breakExport(oldPrimary.server);
+        assertThatThrownBy(() -> oldPrimary.engine.exportErrantTransactions(
+                        primaryPosition, workDir.resolve("late"), EngineNode.TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageMatching("(?s).*(" + exportFailurePattern() + ").*");
+        assertThat(listFiles(workDir.resolve("late"))).isEmpty();
+    }
+
+    private static List<Path> listFiles(Path directory) throws IOException {
+        if (!Files.exists(directory)) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.sorted().toList();
+        }
+    }
+
+    /** Rows 101 to 107 are in it. */
+    abstract void verifyExport(ErrantTransactions errant) throws Exception;
+
+    abstract void breakExport(S server) throws Exception;
+
+    abstract String exportFailurePattern();
+
+    @Test
+    void oldPrimaryIsRebuiltFromDonorUnderLoad() throws Exception {
+        startDivergedGroup();
+        EngineNode<S> oldPrimary = nodes.get(0);
+        EngineNode<S> primary = nodes.get(1);
+        String serverId = oldPrimary.probe().serverId();
+        List<Long> totals = new CopyOnWriteArrayList<>();
+        List<Observation> observations = new CopyOnWriteArrayList<>();
+        try (ConcurrentWriters<S> writers =
+                        new ConcurrentWriters<>(primary, 4, 1_000).withPause(5).awaitAcknowledged(100);
+                BackgroundProber prober = new BackgroundProber(oldPrimary, observations)) {
+            long start = System.nanoTime();
+            oldPrimary.engine.rebuild(
+                    primary.server.address(),
+                    (stage, done, total) -> {
+                        totals.add(total);
+                        observations.add(oldPrimary.probe());
+                        fence(oldPrimary);
+                        assertThatThrownBy(() -> oldPrimary.engine.follow(
+                                        new FollowRequest(primary.server.address(), false), EngineNode.TIMEOUT))
+                                .hasMessageContaining("rebuild");
+                    },
+                    REBUILD_TIMEOUT);
+            printDuration("rebuild", start, System.nanoTime());
+            assertThat(prober.thread.isAlive()).isTrue();
+            assertThat(writers.stoppedAt).isEmpty();
+        }
+        assertThat(totals).isNotEmpty();
+        assertThat(observations).anyMatch(Observation::rebuilding).noneMatch(Observation::writable);
+        Observation rebuilt = oldPrimary.awaitState(ServerState.RUNNING);
+        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.problems()).isEmpty();
+        assertThat(rebuilt.serverId()).isEqualTo(serverId);
+        assertThat(rebuilt.source()).isNull();
+        assertThatThrownBy(() -> oldPrimary.write(3)).isInstanceOf(ClientException.class);
+        assertThat(position(oldPrimary, primary.probe().received()).covers(position(oldPrimary, rebuilt.received())))
+                .isTrue();
+        assertThat(position(oldPrimary, rebuilt.received()).isEmpty()).isFalse();
+
+        long start = System.nanoTime();
+        oldPrimary.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(oldPrimary, primary);
+        printDuration("following after it", start, System.nanoTime());
+        primary.write(999_999);
+        awaitRow(oldPrimary, 999_999);
+        printDuration("and level", start, System.nanoTime());
+        assertThat(rows(oldPrimary)).isEqualTo(rows(primary)).contains(5L, 200L).doesNotContain(101L, 107L);
+        assertThat(oldPrimary
+                        .engine
+                        .capabilities()
+                        .positionKind()
+                        .parse(oldPrimary.probe().received())
+                        .minus(position(primary, primary.probe().received()))
+                        .isEmpty())
+                .isTrue();
+
+        // It is a member like any other: it can be switched to.
+        primary.engine.drain(EngineNode.TIMEOUT);
+        oldPrimary.engine.promote(new PromoteRequest(3, primary.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+        oldPrimary.engine.finishPromotion(EngineNode.TIMEOUT);
+        primary.engine.follow(new FollowRequest(oldPrimary.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(primary, oldPrimary);
+        oldPrimary.write(1_000_000);
+        awaitRow(primary, 1_000_000);
+    }
+
+    /** As an agent with a valid permission closes its server: one that is merely slow isn't killed. */
+    static void fence(EngineNode<?> node) {
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        try {
+            node.engine.fence(EngineNode.TIMEOUT, () -> deadline - System.nanoTime());
+        } catch (EngineException e) {
+            throw new AssertionError("a fence", e);
+        }
+    }
+
+    /** Looks at the server all the time, as an agent does. */
+    static final class BackgroundProber implements AutoCloseable {
+        final Thread thread;
+        private volatile boolean stopped;
+
+        BackgroundProber(EngineNode<?> node, List<Observation> observations) {
+            thread = new Thread(
+                    () -> {
+                        while (!stopped) {
+                            observations.add(node.probe());
+                            LockSupport.parkNanos(20_000_000);
+                        }
+                    },
+                    "looking");
+            thread.start();
+        }
+
+        @Override
+        public void close() {
+            stopped = true;
+            try {
+                thread.join(EngineNode.TIMEOUT.toMillis());
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IllegalStateException("interrupted while the looking was ending", e);
+            }
+        }
+    }
+
+    /** The data is dropped before the copy begins; else the copy is made beside it. */
+    abstract boolean rebuildDropsDataFirst();
+
+    /** Makes a copy take so long that somebody can die in the middle. */
+    abstract void slowDownRebuild(EngineNode<S> recipient, EngineNode<S> donor) throws Exception;
+
+    /** With data of which a copy takes a while: 64 MB. */
+    abstract void fill(S server) throws Exception;
+
+    /** The same server, with another engine beside it: the agent is started again and still knows. */
+    private EngineNode<S> restartAgentAfterFailedRebuild(EngineNode<S> oldPrimary, EngineNode<S> donor) {
+        Observation after = oldPrimary.await("a look that says so", Observation::rebuilding);
+        assertThat(after.problems().get(0))
+                .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
+                .asString()
+                .contains(donor.server.address().toString());
+        assertThat(after.writable()).isFalse();
+        assertThatThrownBy(
+                        () -> oldPrimary.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining(after.problems().get(0).message());
+        EngineNode<S> newAgent = newNode(oldPrimary.server, TestAccount.AGENT.password());
+        oldPrimary.engine.close();
+        nodes.set(0, newAgent);
+        assertThat(newAgent.probe().rebuilding()).isTrue();
+        return newAgent;
+    }
+
+    /** With the children that the server has started: one of them may be sending the copy. */
+    private void killHost(S server) {
+        List<ProcessHandle> children =
+                ProcessHandle.of(server.pid()).orElseThrow().descendants().toList();
+        server.kill9();
+        children.forEach(ProcessHandle::destroyForcibly);
+    }
+
+    @Test
+    void donorCrashFailsRebuildAndRetrySucceeds() throws Exception {
+        startDivergedGroup();
+        EngineNode<S> oldPrimary = nodes.get(0);
+        EngineNode<S> donor = nodes.get(1);
+        fill(donor.server);
+        slowDownRebuild(oldPrimary, donor);
+        AtomicLong killedAt = new AtomicLong();
+        try (BackgroundProber prober = new BackgroundProber(oldPrimary, new CopyOnWriteArrayList<>())) {
+            assertThatThrownBy(() -> oldPrimary.engine.rebuild(
+                            donor.server.address(),
+                            (stage, done, total) -> {
+                                // At once: what is on its way by then may be the rest.
+                                if (done > 0 && killedAt.compareAndSet(0, System.nanoTime())) {
+                                    killHost(donor.server);
+                                }
+                            },
+                            REBUILD_TIMEOUT))
+                    .isInstanceOf(EngineException.class)
+                    .hasMessageContaining(rebuildDropsDataFirst() ? "ask for a rebuild again" : "data is as before");
+            printDuration("rebuild given up after the donor's death", killedAt.get(), System.nanoTime());
+            assertThat(killedAt.get()).isNotZero();
+            assertThat(millisSince(killedAt.get())).isLessThan(60_000);
+            assertThat(prober.thread.isAlive()).isTrue();
+        }
+        EngineNode<S> recipient =
+                rebuildDropsDataFirst() ? restartAgentAfterFailedRebuild(oldPrimary, donor) : oldPrimary;
+        if (!rebuildDropsDataFirst()) {
+            assertThat(oldPrimary.probe().rebuilding()).isFalse();
+            assertThat(rows(oldPrimary)).contains(107L);
+        }
+
+        donor.server.awaitExit(EngineNode.TIMEOUT);
+        donor.server.start();
+        donor.server.awaitReady(EngineNode.TIMEOUT);
+        donor.awaitState(ServerState.RUNNING);
+        donor.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
+        try (BackgroundProber prober = new BackgroundProber(recipient, new CopyOnWriteArrayList<>())) {
+            recipient.engine.rebuild(donor.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+            assertThat(prober.thread.isAlive()).isTrue();
+        }
+        Observation rebuilt = recipient.awaitState(ServerState.RUNNING);
+        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.received()).isNotEmpty();
+        recipient.engine.follow(new FollowRequest(donor.server.address(), true), EngineNode.TIMEOUT);
+        awaitReplicating(recipient, donor);
+        donor.write(300);
+        awaitRow(recipient, 300);
+        assertThat(rows(recipient)).isEqualTo(rows(donor)).doesNotContain(101L);
+    }
+
+    @Test
+    void unreachableDonorLeavesDataUnchanged() throws Exception {
+        startDivergedGroup();
+        EngineNode<S> oldPrimary = nodes.get(0);
+        HostPort unusedAddress = new HostPort(addressPrefix() + 9, 24_316);
+        assertThatThrownBy(() -> oldPrimary.engine.rebuild(unusedAddress, (stage, done, total) -> {}, REBUILD_TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("data is as before");
+        Observation after = oldPrimary.awaitState(ServerState.RUNNING);
+        assertThat(after.rebuilding()).isFalse();
+        assertThat(after.writable()).isFalse();
+        assertThat(rows(oldPrimary)).contains(107L);
+        assertThatThrownBy(() -> nodes.get(1)
+                        .engine
+                        .rebuild(oldPrimary.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("must be fenced");
+    }
+
+    @Test
+    @Tag("gate")
+    void drainOfFencedServerIsNoOp() throws Exception {
+        startNodes(1);
+        EngineNode<S> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        node.engine.fence(EngineNode.TIMEOUT, GracePeriod.NONE);
+
+        node.engine.drain(EngineNode.TIMEOUT);
+
+        assertThat(node.probe().writable()).isFalse();
+    }
+}

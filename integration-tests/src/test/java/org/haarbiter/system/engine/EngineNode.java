@@ -1,0 +1,88 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.testkit.DatabaseServer;
+
+/** A server with an engine beside it. */
+final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
+    static final Duration TIMEOUT = Duration.ofSeconds(40);
+    private static final Duration POLL_PROBE_TIMEOUT = Duration.ofMillis(100);
+
+    /** For one look that decides: on a crowded machine an answer takes longer than an agent would wait. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
+    record ExitEvent(String instance, String evidence, long nanos) {}
+
+    final S server;
+    final Engine engine;
+    final BlockingQueue<ExitEvent> exits = new LinkedBlockingQueue<>();
+
+    private final ClientFactory<S> clientFactory;
+
+    /** Its group is lossless: writes are waited for. */
+    volatile boolean waitForReplica;
+
+    EngineNode(S server, Engine engine, ClientFactory<S> clientFactory) {
+        this.clientFactory = clientFactory;
+        this.server = server;
+        this.engine = engine;
+        engine.onExit((instance, evidence) -> exits.add(new ExitEvent(instance, evidence, System.nanoTime())));
+    }
+
+    Observation probe() {
+        return observe(PROBE_TIMEOUT);
+    }
+
+    /** One look at a time, whoever looks: an engine is observed by one thread. */
+    private synchronized Observation observe(Duration timeout) {
+        return engine.observe(timeout);
+    }
+
+    /** A look that a running server hasn't answered repeats what was known before: it may be from before the order that is waited for. */
+    Observation await(String description, Predicate<Observation> condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (true) {
+            Observation obs = observe(POLL_PROBE_TIMEOUT);
+            if ((obs.fullResponse() || obs.state() != ServerState.RUNNING) && condition.test(obs)) {
+                return obs;
+            }
+            assertThat(System.nanoTime())
+                    .as("%s of %s, last seen: %s", description, server, obs)
+                    .isLessThan(deadline);
+            LockSupport.parkNanos(1_000_000);
+        }
+    }
+
+    Observation awaitState(ServerState state) {
+        return await("state " + state, obs -> obs.state() == state);
+    }
+
+    ClientFactory.Client connect() throws ClientException {
+        return clientFactory.connect(server);
+    }
+
+    void write(long id) throws ClientException {
+        try (ClientFactory.Client client = connect()) {
+            client.write(id, waitForReplica);
+        }
+    }
+
+    Set<Long> rows() {
+        return clientFactory.rows(server);
+    }
+
+    @Override
+    public void close() {
+        engine.close();
+    }
+}

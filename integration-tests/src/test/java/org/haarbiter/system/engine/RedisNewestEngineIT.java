@@ -1,0 +1,52 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.testkit.RedisServer;
+import org.haarbiter.testkit.ServerBinaries;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The Redis contract on the newest Redis there is. */
+@Tag("servers")
+@Tag("full-only")
+class RedisNewestEngineIT extends RedisContract {
+    @Override
+    ServerBinaries.Program program() {
+        return ServerBinaries.newestRedis();
+    }
+
+    @Override
+    String addressPrefix() {
+        return "127.0.216.";
+    }
+
+    /** By default a child of the donor sends the copy over a connection of its own, and doesn't need the donor. */
+    @Test
+    void rebuildSucceedsIfDonorChildFinishesAfterDonorDies() throws Exception {
+        startDivergedGroup();
+        EngineNode<RedisServer> oldPrimary = nodes.get(0);
+        EngineNode<RedisServer> donor = nodes.get(1);
+        donor.server.configSet("repl-rdb-channel", "yes");
+        fill(donor.server);
+        slowDownRebuild(oldPrimary, donor);
+        // Its agent would reset the child's connection as well, where the donor takes more than 15 ms to end.
+        donor.engine.close();
+        AtomicBoolean killed = new AtomicBoolean();
+        oldPrimary.engine.rebuild(
+                donor.server.address(),
+                (stage, done, total) -> {
+                    if (done > 20_000_000 && killed.compareAndSet(false, true)) {
+                        donor.server.kill9();
+                    }
+                },
+                REBUILD_TIMEOUT);
+        assertThat(killed).isTrue();
+        Observation rebuilt = oldPrimary.probe();
+        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.received()).isNotEmpty();
+        assertThat(rows(oldPrimary)).contains(5L, 200L).doesNotContain(101L);
+    }
+}

@@ -1,0 +1,1280 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.mysql.cj.jdbc.MysqlDataSource;
+import com.zaxxer.hikari.HikariDataSource;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.haarbiter.agent.daemon.AgentLoop;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerTimeouts;
+import org.haarbiter.agent.engine.mysql.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.RebuildSettings;
+import org.haarbiter.agent.engine.mysql.ReplicationTls;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+/** What MySQL and MariaDB have in common. */
+abstract class SqlContract extends EngineContract<SqlServer> {
+    private static final int BACKUP_PORT = 24_318;
+    private static final int READ_ONLY_ERROR = 1290;
+
+    /** Of a sentence on a server, with the statements that mend it. */
+    private static final int MAX_PROBLEM_LENGTH = 300;
+
+    /** The setting server.manage-events of the engines that are created from now on. */
+    private boolean manageEvents;
+
+    abstract Engine engine(MysqlSettings settings);
+
+    /** A server of this kind, which isn't started. */
+    abstract SqlServer newServer(ServerSpec spec);
+
+    @Override
+    final Engine newEngine(SqlServer server, String password) {
+        return engine(settings(server, password, server.startCommand()));
+    }
+
+    final MysqlSettings settings(SqlServer server, String password, String startCommand) {
+        return settings(server, password, startCommand, ReplicationTls.NONE, null);
+    }
+
+    final MysqlSettings settings(
+            SqlServer server,
+            String password,
+            String startCommand,
+            ReplicationTls replication,
+            @Nullable TlsSettings agentTls) {
+        return new MysqlSettings(
+                server.socket(),
+                server.address(),
+                server.dataDir(),
+                new Credentials(TestAccount.AGENT.user(), password),
+                "/etc/ha-arbiter/agent.yaml",
+                new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()),
+                replication,
+                new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
+                new RebuildSettings(
+                        workDir.resolve("agent-of-" + server.name()),
+                        server.toolsDir(),
+                        server.stopCommand(),
+                        startCommand,
+                        BACKUP_PORT,
+                        agentTls),
+                manageEvents);
+    }
+
+    @Test
+    void killBehindProxyHitsOnlyVerifiedServer() throws Exception {
+        startNodes(1);
+        SqlServer server = nodes.get(0).server;
+        Path proxySocket = workDir.resolve("front");
+        try (SocketProxy proxy = new SocketProxy(proxySocket, server.socket());
+                EngineNode<SqlServer> misconfigured = newNode(server, engineAt(server, proxySocket, workDir));
+                EngineNode<SqlServer> node = newNode(server, engineAt(server, proxySocket, server.dataDir()))) {
+            assertThat(misconfigured.probe().state()).isEqualTo(ServerState.UNKNOWN);
+            assertThatThrownBy(misconfigured.engine::kill).isInstanceOf(EngineException.class);
+
+            assertThat(node.awaitState(ServerState.RUNNING).instance()).contains("/" + server.pid() + "/");
+            node.engine.kill();
+            server.awaitExit(EngineNode.TIMEOUT);
+            node.awaitState(ServerState.DEAD);
+            assertThat(proxy.isAlive()).isTrue();
+        }
+    }
+
+    private Engine engineAt(SqlServer server, Path socket, Path dataDirectory) {
+        MysqlSettings defaults = settings(server, TestAccount.AGENT.password(), server.startCommand());
+        return engine(new MysqlSettings(
+                socket,
+                defaults.address(),
+                dataDirectory,
+                defaults.agent(),
+                defaults.credentialsFile(),
+                defaults.replication(),
+                defaults.replicationTls(),
+                defaults.timeouts(),
+                defaults.rebuild(),
+                false));
+    }
+
+    @Override
+    final ClientFactory<SqlServer> clientFactory() {
+        return new JdbcClientFactory();
+    }
+
+    private static final class JdbcClientFactory implements ClientFactory<SqlServer> {
+        @Override
+        public Client connect(SqlServer server) throws ClientException {
+            try {
+                return new JdbcClient(DriverManager.getConnection(server.url(TestAccount.APPLICATION)));
+            } catch (SQLException e) {
+                throw new ClientException(e);
+            }
+        }
+
+        @Override
+        public Set<Long> rows(SqlServer server) {
+            Set<Long> ids = new HashSet<>();
+            try (Connection root = server.connectAsRoot();
+                    Statement statement = root.createStatement();
+                    ResultSet found = statement.executeQuery("SELECT id FROM app.writes")) {
+                while (found.next()) {
+                    ids.add(found.getLong(1));
+                }
+            } catch (SQLException e) {
+                throw new IllegalStateException("reading the rows of " + server, e);
+            }
+            return ids;
+        }
+    }
+
+    private record JdbcClient(Connection connection) implements ClientFactory.Client {
+        @Override
+        public void write(long id, boolean waitForReplica) throws ClientException {
+            try (Statement statement = connection.createStatement()) {
+                statement.execute("INSERT INTO app.writes (id) VALUES (" + id + ")");
+            } catch (SQLException e) {
+                throw new ClientException(e);
+            }
+        }
+
+        @Override
+        public void close() throws ClientException {
+            try {
+                connection.close();
+            } catch (SQLException e) {
+                throw new ClientException(e);
+            }
+        }
+    }
+
+    @Override
+    final int requiredAcks() {
+        return 1;
+    }
+
+    @Override
+    final AutoCloseable blockDrain(SqlServer server) throws SQLException {
+        Connection lockHolder = DriverManager.getConnection(server.url(TestAccount.APPLICATION));
+        try (Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES app.writes WRITE");
+        }
+        return lockHolder;
+    }
+
+    /** Or somebody on the network answers in the place of a source, and is told the password of the replicas. */
+    @Test
+    void replicaRejectsSourceWithCertificateOfOtherHost() throws Exception {
+        TestCa ca = new TestCa(workDir, "servers");
+        List<ServerSpec> specs = new ArrayList<>();
+        for (int i = 1; i <= 3; i++) {
+            // The third has a valid certificate, of another host.
+            TlsSettings tls = ca.issue("server-" + i, "RSA", "ip:" + addressPrefix() + (i < 3 ? i : 9));
+            specs.add(ServerSpec.of("secure-" + i, new HostPort(addressPrefix() + i, 24_316), i, workDir)
+                    .withSettings(
+                            List.of("ssl_ca=" + tls.ca(), "ssl_cert=" + tls.certificate(), "ssl_key=" + tls.key())));
+        }
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(specs, this::newServer);
+        resources.add(group);
+        SqlServer replica = group.servers().get(1);
+        TlsSettings agentTls = ca.issue("agent", "EC", "ip:127.0.0.1");
+        String caFile = agentTls.ca().toString();
+        EngineNode<SqlServer> unverified = newNode(
+                replica,
+                engine(settings(
+                        replica, TestAccount.AGENT.password(), replica.startCommand(), ReplicationTls.NONE, agentTls)));
+        unverified.await("the danger is told", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
+        // In two days.
+        assertThat(hasProblem(unverified.probe(), ProblemCode.SERVER_CERTIFICATE_EXPIRING))
+                .isTrue();
+        unverified.close();
+        EngineNode<SqlServer> verifying = newNode(
+                replica,
+                engine(settings(
+                        replica,
+                        TestAccount.AGENT.password(),
+                        replica.startCommand(),
+                        new ReplicationTls(ReplicationTls.Mode.VERIFIED, caFile),
+                        agentTls)));
+        nodes.add(verifying);
+        verifying.awaitState(ServerState.RUNNING);
+        verifying.engine.follow(new FollowRequest(group.servers().get(2).address(), false), EngineNode.TIMEOUT);
+        verifying.await(
+                "it is refused",
+                obs -> !obs.receiving()
+                        && replicaStatus(replica, "Last_IO_Error").contains("SSL"));
+        EngineNode<SqlServer> source = newNode(group.servers().get(0), TestAccount.AGENT.password());
+        nodes.add(source);
+        source.awaitState(ServerState.RUNNING);
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        verifying.engine.follow(new FollowRequest(source.server.address(), false), EngineNode.TIMEOUT);
+        verifying.await("the right one is followed", Observation::receiving);
+        assertThat(replicaStatus(replica, "_SSL_Verify_Server_Cert")).isEqualTo("Yes");
+    }
+
+    static boolean hasProblem(Observation obs, ProblemCode code) {
+        return obs.problems().stream().anyMatch(problem -> problem.code() == code);
+    }
+
+    /** Waits for a problem of this code whose message names the value. */
+    static Problem awaitProblem(EngineNode<SqlServer> node, ProblemCode code, String value) {
+        return awaitIn(node, Observation::problems, code, value);
+    }
+
+    /** Waits for a promotion blocker of this code whose message names the value. */
+    static Problem awaitBlocker(EngineNode<SqlServer> node, ProblemCode code, String value) {
+        return awaitIn(node, obs -> obs.eligibility().blockers(), code, value);
+    }
+
+    private static Problem awaitIn(
+            EngineNode<SqlServer> node,
+            Function<Observation, List<Problem>> problemsOf,
+            ProblemCode code,
+            String value) {
+        Predicate<Problem> matcher = matching(code, value);
+        Observation obs = node.await(
+                code + " with " + value, o -> problemsOf.apply(o).stream().anyMatch(matcher));
+        return problemsOf.apply(obs).stream().filter(matcher).findFirst().orElseThrow();
+    }
+
+    private static Predicate<Problem> matching(ProblemCode code, String value) {
+        return problem -> problem.code() == code && problem.message().contains(value);
+    }
+
+    private static Predicate<Problem> matching(ProblemCode code, Severity severity, String value) {
+        return matching(code, value).and(problem -> problem.severity() == severity);
+    }
+
+    /** Runs the statements at the end of the remedy, as an operator would. */
+    static void applyRemedy(SqlServer server, Problem problem) throws SQLException {
+        String remedy = problem.remedy();
+        server.executeAsRoot(remedy.substring(remedy.lastIndexOf(": ") + 2).split("; "));
+    }
+
+    /** What the server says of it, in the column whose name ends so. */
+    private static String replicaStatus(SqlServer replica, String column) {
+        try (Connection root = replica.connectAsRoot();
+                Statement statement = root.createStatement();
+                ResultSet status = statement.executeQuery("SHOW REPLICA STATUS")) {
+            assertThat(status.next()).isTrue();
+            for (int i = 1; i <= status.getMetaData().getColumnCount(); i++) {
+                if (status.getMetaData().getColumnName(i).endsWith(column)) {
+                    return status.getString(i);
+                }
+            }
+            throw new IllegalStateException("no column ..." + column);
+        } catch (SQLException e) {
+            throw new IllegalStateException("asking " + replica, e);
+        }
+    }
+
+    /** The setting that makes commits wait for acknowledgements. */
+    abstract String semiSyncSetting();
+
+    @Test
+    void detectsSemiSyncBrieflyDisabled() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        assertThat(node.probe().requiredAcks()).isEqualTo(1);
+        // No look falls between the two.
+        node.server.executeAsRoot("SET GLOBAL " + semiSyncSetting() + "=0");
+        node.server.executeAsRoot("SET GLOBAL " + semiSyncSetting() + "=1");
+        assertThat(node.probe().requiredAcks()).isZero();
+        assertThat(node.probe().requiredAcks()).isZero();
+        node.engine.setRequiredAcks(0, 1, EngineNode.TIMEOUT);
+        assertThat(node.probe().requiredAcks()).isEqualTo(1);
+    }
+
+    /**
+     * Something that keeps a replica from being a primary.
+     *
+     * @param applySql the statements that bring it about
+     * @param code the code of the promotion blocker
+     * @param message the setting and value that its message names
+     * @param revertSql the statements that end it
+     */
+    record Misconfiguration(List<String> applySql, ProblemCode code, String message, List<String> revertSql) {}
+
+    abstract List<Misconfiguration> misconfigurations();
+
+    abstract String startApplierSql();
+
+    /** One for clients, as plugin_load_add names it, that the server has and doesn't load by itself. */
+    abstract String plugin();
+
+    /** A row that only the replica has, so that it can't apply the same one of its primary; and without it. */
+    abstract void executeWithoutBinlog(SqlServer replica, String statement) throws SQLException;
+
+    @Test
+    void reportsPromotionBlockersInAdvance() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        assertThat(replica.probe().eligibility().blockers()).isEmpty();
+        for (Misconfiguration misconfig : misconfigurations()) {
+            replica.server.executeAsRoot(misconfig.applySql().toArray(new String[0]));
+        }
+        for (Misconfiguration misconfig : misconfigurations()) {
+            assertThat(awaitBlocker(replica, misconfig.code(), misconfig.message())
+                            .toString())
+                    .hasSizeLessThanOrEqualTo(MAX_PROBLEM_LENGTH);
+        }
+        for (Misconfiguration misconfig : misconfigurations()) {
+            replica.server.executeAsRoot(misconfig.revertSql().toArray(new String[0]));
+        }
+        replica.await("no obstacle", obs -> obs.eligibility().blockers().isEmpty());
+
+        executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
+        // After so many restarts of replication MariaDB may need its agent, who works only while it looks.
+        CompletableFuture<Void> write =
+                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (901)"));
+        primary.await("the commit", obs -> write.isDone());
+        write.get();
+        assertThat(awaitBlocker(replica, ProblemCode.APPLIER_ERROR, "error 1062")
+                        .toString())
+                .contains("Duplicate entry '901'")
+                .hasSizeLessThanOrEqualTo(MAX_PROBLEM_LENGTH);
+        executeWithoutBinlog(replica.server, "DELETE FROM app.writes WHERE id=901");
+        replica.server.executeAsRoot(startApplierSql());
+        replica.await("no obstacle", obs -> obs.eligibility().blockers().isEmpty());
+
+        // The primary is one already: there it is a problem.
+        primary.server.executeAsRoot("SET GLOBAL binlog_format=STATEMENT");
+        awaitProblem(primary, ProblemCode.BINLOG_FORMAT_NOT_ROW, "STATEMENT");
+        assertThat(primary.probe().eligibility().blockers()).isEmpty();
+    }
+
+    /** As a person may order it. The seal has stopped the thread that receives, and the relay log must survive. */
+    @Test
+    void promotedDelayedReplicaAppliesBacklogAndRunsEvents() throws Exception {
+        manageEvents = true;
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.server.executeAsRoot(
+                "CREATE TABLE app.ticks (id BIGINT AUTO_INCREMENT PRIMARY KEY, by_whom VARCHAR(90))",
+                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO"
+                        + " INSERT INTO app.ticks (by_whom) VALUES (CURRENT_USER())",
+                "INSERT INTO app.writes VALUES (1)");
+        awaitRow(replica, 1);
+        replica.server.executeAsRoot(setDelaySql(3_600).toArray(new String[0]));
+        awaitProblem(replica, ProblemCode.DELAYED_REPLICA, "3600 s");
+        replica.await("promoted last", obs -> obs.priority() == Observation.LAST_PRIORITY);
+        replica.await("receiving", Observation::receiving);
+        primary.await("an acknowledger", obs -> obs.syncReplicas() == 1);
+        for (int id = 2; id <= 5; id++) {
+            primary.write(id);
+        }
+        String definer = primary.server.queryAsRoot(DEFINER_QUERY);
+        primary.server.kill9();
+        replica.engine.seal(EngineNode.TIMEOUT);
+        Observation sealed = replica.probe();
+        assertThat(rows(replica)).doesNotContain(2L);
+
+        replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
+
+        assertThat(rows(replica)).contains(1L, 2L, 3L, 4L, 5L);
+        replica.engine.finishPromotion(EngineNode.TIMEOUT);
+        replica.write(6);
+        String before = replica.server.queryAsRoot("SELECT COUNT(*) FROM app.ticks");
+        replica.await(
+                "ticks",
+                obs -> !query(replica, "SELECT COUNT(*) FROM app.ticks").equals(before));
+        assertThat(replica.server.queryAsRoot(DEFINER_QUERY))
+                .isEqualTo(definer)
+                .doesNotContain(TestAccount.AGENT.user());
+        replica.server.executeAsRoot("ALTER EVENT app.tick DISABLE");
+        awaitProblem(replica, ProblemCode.DISABLED_EVENT_WOULD_RUN, "app.tick");
+    }
+
+    /** The servers are in states that the agent of an adopted member would correct. */
+    @Test
+    void nothingIsChangedBeforeAdoption() throws Exception {
+        startLosslessGroup(2);
+        nodes.forEach(EngineNode::close);
+        SqlServer primary = nodes.get(0).server;
+        SqlServer replica = nodes.get(1).server;
+        primary.executeAsRoot(
+                "SET GLOBAL event_scheduler=OFF",
+                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO DELETE FROM app.writes",
+                "INSERT INTO app.writes VALUES (1)");
+        awaitRow(nodes.get(1), 1);
+        replica.executeAsRoot("STOP REPLICA", "SET GLOBAL event_scheduler=ON");
+        List<String> before = List.of(state(primary), state(replica));
+
+        manageEvents = true;
+        nodes.replaceAll(previous -> new EngineNode<>(
+                previous.server, newEngine(previous.server, TestAccount.AGENT.password()), clientFactory()));
+        for (EngineNode<SqlServer> node : nodes) {
+            node.await("the first checks", obs -> !obs.eligibility().config().equals(ConfigSnapshot.UNKNOWN));
+        }
+        // Only a later round of housekeeping, which knows the agent's privileges, can report this.
+        nodes.forEach(node -> execute(node, "SET GLOBAL binlog_format=MIXED"));
+        awaitProblem(nodes.get(0), ProblemCode.BINLOG_FORMAT_NOT_ROW, "MIXED");
+        awaitBlocker(nodes.get(1), ProblemCode.BINLOG_FORMAT_NOT_ROW, "MIXED");
+        nodes.forEach(node -> execute(node, "SET GLOBAL binlog_format=ROW"));
+
+        assertThat(List.of(state(primary), state(replica))).isEqualTo(before);
+    }
+
+    /** Global variables, which include the GTID position, and the replication threads, events and rows. */
+    private static String state(SqlServer server) throws SQLException {
+        StringBuilder state = new StringBuilder();
+        try (Connection root = server.connectAsRoot();
+                Statement statement = root.createStatement()) {
+            for (String query : List.of(
+                    "SHOW GLOBAL VARIABLES",
+                    "SHOW REPLICA STATUS",
+                    "SELECT EVENT_NAME, STATUS, LAST_EXECUTED FROM information_schema.EVENTS",
+                    "SELECT id FROM app.writes")) {
+                try (ResultSet rows = statement.executeQuery(query)) {
+                    while (rows.next()) {
+                        for (int i = 1; i <= rows.getMetaData().getColumnCount(); i++) {
+                            state.append(rows.getString(i)).append(' ');
+                        }
+                        state.append('\n');
+                    }
+                }
+            }
+        }
+        return state.toString();
+    }
+
+    @Test
+    void promotionKeepsDisabledSchedulerAndEventsOff() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("SET GLOBAL event_scheduler=OFF");
+        primary.server.executeAsRoot(
+                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.writes",
+                "INSERT INTO app.writes VALUES (1)");
+        awaitRow(replica, 1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+
+        replica.engine.promote(new PromoteRequest(2, replica.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+        replica.engine.finishPromotion(EngineNode.TIMEOUT);
+
+        awaitProblem(replica, ProblemCode.EVENTS_NOT_RUNNING, "still disabled on the primary");
+        awaitProblem(replica, ProblemCode.EVENTS_NOT_RUNNING, "event_scheduler is OFF");
+        assertThat(query(replica, "SELECT @@global.event_scheduler")).isEqualTo("OFF");
+        assertThat(rows(replica)).contains(1L);
+    }
+
+    /** Its replica acknowledged each write, and it comes back alone: what it had promised is there. */
+    @Test
+    void crashedPrimaryKeepsAcknowledgedWrites() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        List<Long> written = new ArrayList<>();
+        for (long id = 1; id <= 5; id++) {
+            primary.write(id);
+            written.add(id);
+            primary.server.kill9();
+            primary.server.awaitExit(EngineNode.TIMEOUT);
+            primary.server.start();
+            primary.await("the restarted server", obs -> obs.state() == ServerState.RUNNING);
+            assertThat(rows(primary)).containsAll(written);
+            PositionKind kind = primary.engine.capabilities().positionKind();
+            Position recovered = kind.parse(primary.probe().received());
+            if (!recovered.covers(kind.parse(nodes.get(1).probe().received()))) {
+                // On a crowded machine MariaDB 10.11 comes back now and then with its newest row, but without the
+                // number of its transaction.
+                // The masters then promote the replica, which has both. This one couldn't go on with it.
+                assertThat(primary.engine).as("MySQL keeps both").isInstanceOf(MariadbEngine.class);
+                return;
+            }
+            primary.engine.promote(new PromoteRequest(1 + id, "", 0), () -> true, EngineNode.TIMEOUT);
+            primary.await("an acknowledger", obs -> obs.syncReplicas() == 1);
+        }
+    }
+
+    /** A report and a backup at work on the replica that is left, and somebody who had wanted to stop it. */
+    @Test
+    void clientLocksDoNotBlockFailover() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.write(1);
+        awaitRow(replica, 1);
+        try (Connection reportSession = DriverManager.getConnection(replica.server.url(TestAccount.APPLICATION));
+                Statement statement = reportSession.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ");
+            primary.write(2);
+            CompletableFuture<Void> stopping = CompletableFuture.runAsync(() -> execute(replica, "STOP REPLICA"));
+            // Nothing shows that it waits.
+            LockSupport.parkNanos(500_000_000);
+            primary.server.kill9();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            assertThat(stopping.handle((done, error) -> true))
+                    .as("the end of what waited for the report")
+                    .succeedsWithin(EngineNode.TIMEOUT);
+        }
+        Observation sealed = replica.probe();
+        replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
+        fence(replica);
+        try (Connection backup = replica.server.connectAsRoot();
+                Statement statement = backup.createStatement()) {
+            statement.execute("FLUSH TABLES WITH READ LOCK");
+            replica.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
+            CompletableFuture<Void> write = CompletableFuture.runAsync(() -> writeWithRetries(replica, 3));
+            replica.await("a write past the backup", obs -> write.isDone());
+        }
+        assertThat(rows(replica)).contains(1L, 2L, 3L);
+    }
+
+    /** It stops what was received from being applied, by a lock on a table, and by a mere look at one that the primary alters. */
+    @Test
+    void readerDoesNotBlockPromotion() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.server.executeAsRoot("CREATE TABLE app.reports (id BIGINT PRIMARY KEY)");
+        primary.write(1);
+        awaitRow(replica, 1);
+        try (Connection reportSession = DriverManager.getConnection(replica.server.url(TestAccount.APPLICATION));
+                Statement readStatement = reportSession.createStatement();
+                Connection backup = replica.server.connectAsRoot();
+                Statement lockStatement = backup.createStatement()) {
+            readStatement.execute("START TRANSACTION");
+            readStatement.executeQuery("SELECT COUNT(*) FROM app.reports").close();
+            lockStatement.execute("LOCK TABLES app.writes READ");
+            primary.server.executeAsRoot("ALTER TABLE app.reports ADD COLUMN title VARCHAR(9)");
+            primary.write(2);
+            primary.server.kill9();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            Observation sealed = replica.probe();
+            assertThat(sealed.applied()).isNotEqualTo(sealed.received());
+            long start = System.nanoTime();
+            replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
+            printDuration("promotion past two readers", start, System.nanoTime());
+        }
+        replica.write(3);
+        assertThat(rows(replica)).contains(1L, 2L, 3L);
+        assertThat(replica.server.queryAsRoot("SELECT COUNT(title) FROM app.reports"))
+                .isEqualTo("0");
+    }
+
+    /** The reader blocks a replicated ALTER TABLE on the only replica that could acknowledge the new primary's commits. */
+    @Test
+    void readerDoesNotBlockRepointing() throws Exception {
+        startLosslessGroup(3);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> candidate = nodes.get(1);
+        EngineNode<SqlServer> replica = nodes.get(2);
+        primary.server.executeAsRoot("CREATE TABLE app.reports (id BIGINT PRIMARY KEY)");
+        primary.write(1);
+        awaitRow(replica, 1);
+        try (Connection reportSession = replica.server.connectAsRoot();
+                Statement readStatement = reportSession.createStatement()) {
+            readStatement.execute("START TRANSACTION");
+            readStatement.executeQuery("SELECT COUNT(*) FROM app.reports").close();
+            primary.server.executeAsRoot("ALTER TABLE app.reports ADD COLUMN title VARCHAR(9)");
+            primary.write(2);
+            Position written = position(primary, primary.probe().applied());
+            awaitRow(candidate, 2);
+            replica.await(
+                    "the ALTER TABLE", obs -> position(replica, obs.received()).covers(written));
+            primary.server.kill9();
+            candidate.engine.seal(EngineNode.TIMEOUT);
+            replica.engine.seal(EngineNode.TIMEOUT);
+            candidate.engine.promote(new PromoteRequest(2, written.toString(), 1), () -> true, EngineNode.TIMEOUT);
+
+            FollowRequest request = new FollowRequest(candidate.server.address(), true);
+            long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+            while (true) {
+                try {
+                    replica.engine.follow(request, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS));
+                    break;
+                } catch (EngineException e) {
+                    assertThat(System.nanoTime() - deadline).as(e.getMessage()).isNegative();
+                }
+            }
+            assertThat(CompletableFuture.runAsync(() -> writeWithRetries(candidate, 3)))
+                    .succeedsWithin(EngineNode.TIMEOUT);
+        }
+        awaitRow(replica, 3);
+        assertThat(rows(replica)).contains(1L, 2L, 3L);
+    }
+
+    /** HikariCP and PyMySQL keep a connection on which every write is rejected, because it still answers pings. */
+    @Test
+    void poolLeavesOldPrimaryAfterDnsChange() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        EngineNode<SqlServer> newPrimary = nodes.get(1);
+        AtomicReference<SqlServer> cachedServer = new AtomicReference<>(oldPrimary.server);
+        try (HikariDataSource pool = new HikariDataSource();
+                PyMysqlClient python = new PyMysqlClient();
+                Connection administrator = oldPrimary.server.connectAsRoot()) {
+            pool.setDataSource(new MysqlDataSource() {
+                @Override
+                public Connection getConnection() throws SQLException {
+                    return DriverManager.getConnection(
+                            Objects.requireNonNull(cachedServer.get()).url(TestAccount.APPLICATION));
+                }
+            });
+            assertThat(writeThrough(pool, 1)).isZero();
+            // Always after the pool: without a cached login on the server, PyMySQL needs another package for MySQL's.
+            assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 3))
+                    .isZero();
+            oldPrimary.engine.drain(EngineNode.TIMEOUT);
+            awaitRow(newPrimary, 3);
+            newPrimary.engine.promote(
+                    new PromoteRequest(2, oldPrimary.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
+            follow(oldPrimary, newPrimary);
+            assertThat(oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT)).isPositive();
+            oldPrimary.await(
+                    "the pool's return through the cached name", obs -> writeThrough(pool, 2) == READ_ONLY_ERROR);
+            assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
+                    .isEqualTo(-1);
+            assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
+                    .isEqualTo(READ_ONLY_ERROR);
+            cachedServer.set(newPrimary.server);
+            assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
+                    .isEqualTo(READ_ONLY_ERROR);
+            assertThat(writeThrough(pool, 2))
+                    .as("a write without another disconnect")
+                    .isNotZero();
+
+            long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+            do {
+                assertThat(System.nanoTime() - deadline)
+                        .as("time until the pool writes")
+                        .isNegative();
+                oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT);
+            } while (writeThrough(pool, 2) != 0);
+            assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
+                    .isEqualTo(-1);
+            assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
+                    .isZero();
+            awaitRow(oldPrimary, 2);
+            awaitRow(oldPrimary, 4);
+            assertThat(administrator.isValid(0)).isTrue();
+        }
+    }
+
+    /** Returns 0 if the row was written, the server's error code if it was rejected, or -1 if the connection was lost. */
+    private static int writeThrough(HikariDataSource pool, long id) {
+        try (Connection connection = pool.getConnection();
+                Statement statement = connection.createStatement()) {
+            statement.execute("INSERT INTO app.writes (id) VALUES (" + id + ")");
+            return 0;
+        } catch (SQLException e) {
+            return e.getErrorCode() == 0 ? -1 : e.getErrorCode();
+        }
+    }
+
+    /** It replicates, so that the files of all agents are wrong at once, and their open sessions go on. */
+    @Test
+    void reportsChangedAgentPasswordBeforeRestart() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        nodes.get(0).server.executeAsRoot("ALTER USER '" + TestAccount.AGENT.user() + "'@'%' IDENTIFIED BY 'rotated'");
+        awaitPasswordChanged(replica.server);
+        // The settings are looked at again with another source.
+        replica.engine.follow(new FollowRequest(new HostPort(addressPrefix() + 9, 24_316), true), EngineNode.TIMEOUT);
+        replica.await("the next login", obs -> hasProblem(obs, ProblemCode.AGENT_LOGIN_REJECTED));
+        assertThat(replica.probe().problems())
+                .noneMatch(problem -> problem.toString().contains("rotated"));
+    }
+
+    private static void awaitPasswordChanged(SqlServer replica) throws Exception {
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        while (canLogIn(replica)) {
+            assertThat(System.nanoTime() - deadline).isNegative();
+            LockSupport.parkNanos(20_000_000);
+        }
+    }
+
+    private static boolean canLogIn(SqlServer server) throws SQLException {
+        try (Connection connection = DriverManager.getConnection(server.url(TestAccount.AGENT))) {
+            return connection.isValid(1);
+        } catch (SQLException e) {
+            if (e.getErrorCode() == 1045) {
+                return false;
+            }
+            throw e;
+        }
+    }
+
+    /** Each but the plugin is mended by the statement that is told. */
+    @Test
+    void reportsDriftOfClientVisibleSettings() throws Exception {
+        startLosslessGroup(2);
+        SqlServer primary = nodes.get(0).server;
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.executeAsRoot(
+                "SET GLOBAL time_zone='+00:00'", "INSTALL PLUGIN " + plugin().replace("=", " SONAME '") + "'");
+        replica.server.executeAsRoot(
+                "SET GLOBAL time_zone='+05:00'",
+                "SET GLOBAL sql_mode=REPLACE(@@GLOBAL.sql_mode,'STRICT_TRANS_TABLES','')",
+                "SET GLOBAL max_connections=20",
+                "SET GLOBAL max_allowed_packet=1048576",
+                "SET GLOBAL collation_server='latin1_bin'");
+        assertThat(infoProblems(replica, primary))
+                .hasSize(6)
+                .allMatch(problem -> problem.message().length() <= 140);
+        for (Problem problem : infoProblems(replica, primary)) {
+            if (problem.code() == ProblemCode.CONFIGURATION_DRIFT) {
+                applyRemedy(replica.server, problem);
+            }
+        }
+        assertThat(infoProblems(replica, primary)).singleElement().satisfies(problem -> {
+            assertThat(problem.code()).isEqualTo(ProblemCode.MISSING_EXTENSIONS);
+            assertThat(problem.remedy()).contains("plugin_load_add='" + plugin() + "'");
+        });
+        primary.executeAsRoot("UNINSTALL PLUGIN " + plugin().replaceFirst("=.*", ""));
+        replica.server.executeAsRoot("SET GLOBAL sql_mode=CONCAT(@@GLOBAL.sql_mode,',ANSI_QUOTES')");
+        assertThat(infoProblems(replica, primary))
+                .singleElement()
+                .matches(matching(ProblemCode.CONFIGURATION_DRIFT, "sql_mode has ANSI_QUOTES,"));
+    }
+
+    private static List<Problem> infoProblems(EngineNode<SqlServer> replica, SqlServer primary) throws Exception {
+        assertThat(replica.engine.checkConnectivity(primary.address(), EngineNode.TIMEOUT))
+                .isNull();
+        return replica.probe().problems().stream()
+                .filter(problem -> problem.severity() == Severity.INFO)
+                .toList();
+    }
+
+    /** None of these shows in replication before it hurts. */
+    @Test
+    void reportsAccountsAndTablesThatEndangerSwitch() throws Exception {
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(
+                List.of(
+                        ServerSpec.of("one", new HostPort(addressPrefix() + 1, 24_316), 1, workDir),
+                        ServerSpec.of("two", new HostPort(addressPrefix() + 2, 24_316), 2, workDir)),
+                this::newServer);
+        resources.add(group);
+        SqlServer primary = group.servers().get(0);
+        primary.executeAsRoot(
+                "SET GLOBAL read_only=0",
+                "SET GLOBAL group_concat_max_len=2048",
+                "ALTER USER '" + TestAccount.REPLICATION.user() + "'@'%' WITH MAX_USER_CONNECTIONS 3",
+                "CREATE USER 'shop'@'%' IDENTIFIED BY 'lab-shop'",
+                "GRANT ALL ON *.* TO 'shop'@'%'",
+                "CREATE USER 'deploy'@'localhost' IDENTIFIED BY 'lab-deploy'",
+                "CREATE TABLE app.old (id INT) ENGINE=MyISAM",
+                "INSERT INTO app.old VALUES (1)",
+                "CREATE TABLE app.log (line LONGTEXT) ENGINE=InnoDB");
+        for (int i = 0; i < 6; i++) {
+            primary.executeAsRoot("INSERT INTO app.log VALUES (REPEAT('x', 14000000))");
+        }
+        primary.executeAsRoot("ANALYZE TABLE app.log");
+        for (SqlServer server : group.servers()) {
+            server.executeAsRoot(
+                    "SET sql_log_bin=0",
+                    allowRootWritesSql(),
+                    "CREATE TABLE app.card (id INT PRIMARY KEY, code INT, UNIQUE KEY code (code)) ENGINE=InnoDB",
+                    "CREATE ROLE writer",
+                    "CREATE USER 'teller'@'%' IDENTIFIED BY 'lab-teller'",
+                    "GRANT writer TO 'teller'@'%'",
+                    "CREATE USER 'guest'@'%' IDENTIFIED BY 'lab-guest'");
+        }
+        group.servers()
+                .get(1)
+                .executeAsRoot(
+                        "SET sql_log_bin=0",
+                        allowRootWritesSql(),
+                        "ALTER USER 'guest'@'%' ACCOUNT LOCK",
+                        "ALTER TABLE app.card DROP KEY code");
+        primary.executeAsRoot(setDefaultRoleSql("writer", "'teller'@'%'"));
+        // Nobody sees these in its replication.
+        List<String> readOnlyRemedies = makeSchemaReadOnly(group.servers().get(1));
+        for (SqlServer server : group.servers()) {
+            nodes.add(newNode(server, TestAccount.AGENT.password()));
+        }
+        EngineNode<SqlServer> primaryNode = nodes.get(0);
+        Problem bypass = awaitProblem(primaryNode, ProblemCode.ACCOUNT_BYPASSES_FENCE, "'shop'@'%'");
+        assertThat(bypass.severity()).isEqualTo(fenceBypassSeverity());
+        assertThat(bypass.remedy()).contains("REVOKE ", "FROM 'shop'@'%'");
+        List<Problem> problems = primaryNode.probe().problems();
+        assertThat(problems)
+                .anyMatch(matching(ProblemCode.TABLE_WITHOUT_PRIMARY_KEY, Severity.INFO, "app.log"))
+                .anyMatch(problem -> problem.code() == ProblemCode.REPLICATION_ACCOUNT_LIMITED)
+                .anyMatch(matching(ProblemCode.MYISAM_TABLE, Severity.INFO, "app.old"))
+                .filteredOn(problem -> problem.code() == ProblemCode.SETTING_NOT_PERSISTED)
+                .hasSize(detectsUnsavedSettings() ? 1 : 0)
+                .allMatch(matching(ProblemCode.SETTING_NOT_PERSISTED, Severity.INFO, "GLOBAL group_concat_max_len."));
+        assertThat(problems)
+                .map(Problem::toString)
+                .noneMatch(text -> text.contains("'app'") || text.contains("'root'"));
+        ConfigSnapshot primaryConfig = primaryNode.probe().eligibility().config();
+        nodes.get(1)
+                .await(
+                        "the accounts",
+                        obs -> !obs.eligibility().config().accounts().isEmpty());
+        List<Problem> differences = nodes.get(1).probe().eligibility().config().differences(primaryConfig, "one");
+        assertThat(differences)
+                .anyMatch(matching(ProblemCode.ACCOUNT_DRIFT, Severity.WARNING, ": guest@%, shop@%, teller@%."))
+                .anyMatch(matching(ProblemCode.SCHEMA_DRIFT, Severity.WARNING, "tables in app "))
+                .anyMatch(matching(ProblemCode.SCHEMA_DRIFT, Severity.INFO, "indexes in app "))
+                .anyMatch(matching(ProblemCode.ACCOUNT_DRIFT, Severity.INFO, ": deploy."))
+                .filteredOn(problem -> problem.code() == ProblemCode.SCHEMA_DRIFT)
+                .map(Problem::remedy)
+                .containsAll(readOnlyRemedies);
+        assertThat(primaryConfig.settings().getOrDefault(ConfigSnapshot.UNCLONED_TABLES, ""))
+                .isEqualTo(unclonedTables());
+    }
+
+    /** After a crash it would take writes beside the new primary. */
+    @Test
+    void reportsInitFileThatEnablesWrites() throws Exception {
+        Path file = workDir.resolve("init.sql");
+        Files.writeString(file, "SET GLOBAL read_only=0;\n");
+        ServerSpec spec = ServerSpec.of("opened", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
+                .withSettings(List.of("init_file=" + file));
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(List.of(spec), this::newServer);
+        resources.add(group);
+        EngineNode<SqlServer> node = newNode(group.servers().get(0), TestAccount.AGENT.password());
+        nodes.add(node);
+        awaitProblem(node, ProblemCode.STARTS_WRITABLE, file.toString());
+    }
+
+    /** Whether the engine reports a setting that was changed while the server ran. */
+    abstract boolean detectsUnsavedSettings();
+
+    /** A statement that lets root write on a replica. */
+    abstract String allowRootWritesSql();
+
+    /** Turns a role on at each login of an account. */
+    abstract String setDefaultRoleSql(String role, String account);
+
+    /**
+     * Makes a database refuse writes, where the engine knows that.
+     *
+     * @return the remedies that are reported for it
+     */
+    abstract List<String> makeSchemaReadOnly(SqlServer replica) throws SQLException;
+
+    /** The severity with which an account with all privileges is reported. */
+    abstract Severity fenceBypassSeverity();
+
+    /** Tables of MyISAM that a rebuilt replica would have without their rows. */
+    abstract String unclonedTables();
+
+    /** By its configuration file, as servers are found that were never meant to be a primary. */
+    @Test
+    void reportsServerThatCannotBeSource() throws Exception {
+        ServerSpec spec = ServerSpec.of("alone", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
+                .withSettings(List.of("skip_log_bin", "innodb_force_recovery=1"));
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(List.of(spec), this::newServer);
+        resources.add(group);
+        EngineNode<SqlServer> node = newNode(group.servers().get(0), TestAccount.AGENT.password());
+        nodes.add(node);
+        // It follows nobody, so it goes on as it was.
+        awaitProblem(node, ProblemCode.BINLOG_DISABLED, "log_bin is OFF");
+        awaitBlocker(node, ProblemCode.SETTING_BLOCKS_WRITES, "innodb_force_recovery is 1");
+        node.server.executeAsRoot("SET GLOBAL TRANSACTION READ ONLY");
+        awaitBlocker(node, ProblemCode.SETTING_BLOCKS_WRITES, "_read_only is ON");
+    }
+
+    @Test
+    void failedCheckBlocksPromotionAndHidesNoOther() throws Exception {
+        ServerSpec spec = ServerSpec.of("alone", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
+                .withSettings(List.of("slave_skip_errors=1062", "sync_binlog=0"));
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(List.of(spec), this::newServer);
+        resources.add(group);
+        SqlServer server = group.servers().get(0);
+        // MariaDB accepts this name for BINLOG MONITOR, and lets SUPER replace it.
+        server.executeAsRoot("SET GLOBAL read_only=0", "REVOKE REPLICATION CLIENT, SUPER ON *.* FROM 'ha_agent'@'%'");
+        Connection lockHolder = server.connectAsRoot();
+        resources.add(0, lockHolder);
+        try (Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES mysql." + (server instanceof MariadbServer ? "roles_mapping" : "role_edges")
+                    + " WRITE");
+        }
+        EngineNode<SqlServer> node = newNode(server, TestAccount.AGENT.password());
+        nodes.add(node);
+
+        awaitProblem(node, ProblemCode.SERVER_QUERY_FAILED, "cannot read the server's roles");
+        awaitBlocker(node, ProblemCode.MISSING_PRIVILEGES, "cannot read the server's binary log filters");
+        awaitBlocker(node, ProblemCode.REPLICATION_SKIPS_ERRORS, "1062");
+        awaitProblem(node, ProblemCode.UNSAFE_SERVER_SETTING, "sync_binlog is 0");
+    }
+
+    /** The statement may wait for as long as the test does. */
+    static void execute(EngineNode<SqlServer> node, String sql) {
+        try (Connection root = node.server.connectAsRoot();
+                Statement statement = root.createStatement()) {
+            root.setNetworkTimeout(Runnable::run, (int) (3 * EngineNode.TIMEOUT.toMillis()));
+            statement.execute(sql);
+        } catch (SQLException e) {
+            throw new IllegalStateException(sql, e);
+        }
+    }
+
+    private static void writeWithRetries(EngineNode<SqlServer> node, long id) {
+        while (!rows(node).contains(id)) {
+            try {
+                node.write(id);
+            } catch (ClientException e) {
+                LockSupport.parkNanos(100_000_000);
+            }
+        }
+    }
+
+    /** The copy's end waits for commits, they wait for a replica, and the only one waits for the copy. */
+    @Test
+    void waitingCommitsDoNotBlockRebuildOfOnlyReplica() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.write(1);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        fence(replica);
+        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        Set<Long> acknowledged = ConcurrentHashMap.newKeySet();
+        AtomicBoolean done = new AtomicBoolean();
+        ExecutorService clients = Executors.newFixedThreadPool(4);
+        try (BackgroundProber prober = new BackgroundProber(primary, new CopyOnWriteArrayList<>())) {
+            for (long client = 1; client <= 4; client++) {
+                long first = client * 1_000;
+                clients.execute(() -> {
+                    for (long id = first; !done.get(); id++) {
+                        try {
+                            primary.write(id);
+                            acknowledged.add(id);
+                        } catch (ClientException e) {
+                            LockSupport.parkNanos(100_000_000);
+                        }
+                    }
+                });
+            }
+            primary.await("commits wait", obs -> obs.waitingMillis() > 0);
+            replica.engine.rebuild(primary.server.address(), (stage, copied, total) -> {}, REBUILD_TIMEOUT);
+            assertThat(prober.thread.isAlive()).isTrue();
+            assertThat(acknowledged).isEmpty();
+            replica.awaitState(ServerState.RUNNING);
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            primary.await("writes go on", obs -> acknowledged.size() > 10);
+        } finally {
+            done.set(true);
+            clients.shutdownNow();
+        }
+        replica.await("all that was acknowledged", obs -> rows(replica).containsAll(acknowledged));
+    }
+
+    @Test
+    void waitingCommitsLeaveConnectionForReplica() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.kill9();
+        replica.server.awaitExit(EngineNode.TIMEOUT);
+        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        int limit = 24;
+        limitConnections(primary.server, limit);
+        List<CompletableFuture<Void>> writes = new ArrayList<>();
+        ExecutorService clients = Executors.newFixedThreadPool(2 * limit);
+        try {
+            for (long id = 1; id <= 2L * limit; id++) {
+                long row = id;
+                writes.add(CompletableFuture.runAsync(() -> writeWithRetries(primary, row), clients));
+            }
+            primary.awaitState(ServerState.REFUSING);
+            replica.server.restart();
+            replica.awaitState(ServerState.RUNNING);
+            replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+            primary.await("every write", obs -> writes.stream().allMatch(CompletableFuture::isDone));
+            primary.await("the usual limit", obs -> !hasProblem(obs, ProblemCode.MAX_CONNECTIONS_RAISED));
+        } finally {
+            clients.shutdownNow();
+        }
+    }
+
+    /** A backup hangs, say: nothing is broken, and no write comes through. */
+    @Test
+    void reportsGlobalLockThatBlocksWrites() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        // Where no write has come through since a promotion, such a lock is ended.
+        primary.probe();
+        primary.write(1);
+        primary.probe();
+        ExecutorService client = Executors.newSingleThreadExecutor();
+        try (Connection backup = primary.server.connectAsRoot();
+                Statement statement = backup.createStatement()) {
+            statement.execute("FLUSH TABLES WITH READ LOCK");
+            CompletableFuture<Void> write = CompletableFuture.runAsync(() -> writeWithRetries(primary, 2), client);
+            primary.await("the lock", obs -> hasProblem(obs, ProblemCode.GLOBAL_LOCK_HELD));
+            statement.execute("UNLOCK TABLES");
+            write.join();
+            primary.await("no lock", obs -> !hasProblem(obs, ProblemCode.GLOBAL_LOCK_HELD));
+        } finally {
+            client.shutdownNow();
+        }
+    }
+
+    private static final String DEFINER_QUERY = "SELECT DEFINER FROM information_schema.EVENTS WHERE EVENT_NAME='tick'";
+
+    static String query(EngineNode<SqlServer> node, String sql) {
+        try {
+            return node.server.queryAsRoot(sql);
+        } catch (SQLException e) {
+            throw new IllegalStateException(sql, e);
+        }
+    }
+
+    /** What makes a replica apply so many seconds late. */
+    abstract List<String> setDelaySql(int seconds);
+
+    @Override
+    final void changeReplicationPassword(SqlServer server) throws SQLException {
+        server.executeAsRoot("ALTER USER '" + TestAccount.REPLICATION.user() + "'@'%' IDENTIFIED BY 'another'");
+    }
+
+    /** The statement by which a person makes a server follow another, with what the server does by default. */
+    abstract String changeSourceSql(SqlServer source, String channel);
+
+    /** A setting or a counter of the group's own channel. */
+    abstract String defaultChannelValue(SqlServer server, String column) throws SQLException;
+
+    abstract String retryIntervalColumn();
+
+    abstract String startChannelSql(String channel);
+
+    /** Its transactions must be told from the group's, also where a member receives both. */
+    abstract void separateGtidDomains(SqlServer source, SqlServer member) throws SQLException;
+
+    /** Gives the order again for as long as nothing is received, as an agent does. */
+    private void follow(EngineNode<SqlServer> replica, EngineNode<SqlServer> source) throws Exception {
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        Observation obs;
+        do {
+            replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+            long retryAt = System.nanoTime() + 1_000_000_000L;
+            obs = replica.await("an answer", o -> o.receiving() || System.nanoTime() > retryAt);
+            assertThat(System.nanoTime()).as("receiving: %s", obs).isLessThan(deadline);
+        } while (!obs.receiving());
+    }
+
+    @Test
+    void manuallyConfiguredReplicaRetriesEverySecondAndKeepsRelayLog() throws Exception {
+        startNodes(2);
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        replica.server.executeAsRoot(changeSourceSql(source.server, ""), startChannelSql(""));
+        source.write(1);
+        replica.await(
+                "the first write", obs -> obs.applied().equals(source.probe().received()));
+        assertThat(defaultChannelValue(replica.server, retryIntervalColumn())).isEqualTo("60");
+        try (Connection lockHolder = replica.server.connectAsRoot();
+                Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ");
+            source.write(2);
+            replica.await(
+                    "the second write",
+                    obs -> obs.received().equals(source.probe().received()));
+            // Asked again and again, it drops nothing either.
+            for (int i = 0; i < 3; i++) {
+                try {
+                    replica.engine.follow(new FollowRequest(source.server.address(), true), Duration.ofSeconds(2));
+                } catch (EngineException e) {
+                    // On a busy machine: masters ask again then, too.
+                    assertThat(e).hasMessageContaining("no answer in time");
+                }
+            }
+            follow(replica, source);
+            source.server.kill9();
+            source.server.awaitExit(EngineNode.TIMEOUT);
+        }
+        replica.await("both writes", obs -> obs.applied().equals(obs.received()));
+        // MariaDB shows the position a moment before the row.
+        awaitRow(replica, 2);
+        assertThat(rows(replica)).containsExactlyInAnyOrder(1L, 2L);
+        replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+        assertThat(defaultChannelValue(replica.server, retryIntervalColumn())).isEqualTo("1");
+    }
+
+    @Test
+    void unmanagedChannelsSurviveRoleChanges() throws Exception {
+        startNodes(3);
+        EngineNode<SqlServer> first = nodes.get(0);
+        EngineNode<SqlServer> member = nodes.get(1);
+        EngineNode<SqlServer> external = nodes.get(2);
+        separateGtidDomains(external.server, member.server);
+        external.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        first.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        follow(member, first);
+        member.server.executeAsRoot(changeSourceSql(external.server, "ext"), startChannelSql("ext"));
+        verifyReplicates(external, member, 1);
+        long nextScan = System.nanoTime() + 6_000_000_000L;
+        // The agent looks for other channels every five seconds.
+        member.await("a look at all channels", o -> System.nanoTime() - nextScan > 0);
+        member.engine.seal(EngineNode.TIMEOUT);
+        verifyReplicates(external, member, 2);
+        member.engine.promote(new PromoteRequest(2, "", 0), () -> true, EngineNode.TIMEOUT);
+        member.engine.finishPromotion(EngineNode.TIMEOUT);
+        verifyReplicates(external, member, 3);
+        fence(first);
+        follow(first, member);
+        fence(member);
+        first.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
+        follow(member, first);
+        verifyReplicates(external, member, 4);
+        // It is ahead of the new primary now, in what came from elsewhere.
+        fence(member);
+        follow(member, first);
+        first.write(5);
+        member.await("a row of the group", o -> rows(member).contains(5L));
+    }
+
+    private static void verifyReplicates(EngineNode<SqlServer> from, EngineNode<SqlServer> to, long id)
+            throws ClientException {
+        from.write(id);
+        to.await("row " + id + " from elsewhere", obs -> rows(to).contains(id));
+    }
+
+    @Test
+    void replicaMissingPurgedLogsNeedsRebuildAndNeverReportsReceiving() throws Exception {
+        startNodes(2);
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        assertThat(replica.probe().eligibility().empty()).isTrue();
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        source.write(1);
+        source.server.executeAsRoot("FLUSH BINARY LOGS");
+        Observation obs = source.probe();
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        while (obs.eligibility().purged().isEmpty()) {
+            assertThat(System.nanoTime()).as("purged logs of %s", obs).isLessThan(deadline);
+            // MariaDB keeps a log for as long as InnoDB may need it.
+            source.server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
+            LockSupport.parkNanos(100_000_000);
+            obs = source.probe();
+        }
+        assertThat(obs.eligibility().empty()).isFalse();
+        assertThat(position(replica, replica.probe().received())
+                        .canResumeFrom(position(source, obs.eligibility().purged())))
+                .isFalse();
+        replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+        awaitBlocker(
+                replica, ProblemCode.REBUILD_REQUIRED, source.server.address().toString());
+        for (int i = 0; i < 3; i++) {
+            replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+            long until = System.nanoTime() + 500_000_000L;
+            replica.await("half a second", o -> {
+                assertThat(o.receiving()).isFalse();
+                return System.nanoTime() - until > 0;
+            });
+        }
+    }
+
+    @Override
+    final String grantStatementPrefix() {
+        return "GRANT";
+    }
+
+    @Override
+    final void applyUnsafeSetting(SqlServer server) throws SQLException {
+        server.executeAsRoot("SET GLOBAL sync_binlog=0");
+    }
+
+    @Override
+    final String unsafeSettingMessage() {
+        return "sync_binlog is 0 (must be 1)";
+    }
+
+    @Override
+    final void limitConnections(SqlServer server, int limit) throws SQLException {
+        server.executeAsRoot("SET GLOBAL max_connections=" + limit);
+    }
+
+    @Override
+    final String connectionsSetting() {
+        return "max_connections";
+    }
+
+    @Override
+    final void betweenErrantWrites(SqlServer server) throws SQLException {
+        server.executeAsRoot("FLUSH BINARY LOGS");
+    }
+
+    @Override
+    final void verifyExport(ErrantTransactions errant) throws Exception {
+        assertThat(errant.transactions()).isEqualTo(7);
+        assertThat(errant.file().resolveSibling("")).isDirectoryNotContaining("regex:.*part");
+        assertThat(Files.readString(errant.file()))
+                .contains(exportedRows(101, 107))
+                .doesNotContain(exportedRows(5, 5))
+                .doesNotContain(exportedRows(200, 200));
+    }
+
+    private static String[] exportedRows(int first, int last) {
+        return IntStream.rangeClosed(first, last)
+                .mapToObj(id -> "###   @1=" + id + " ")
+                .toArray(String[]::new);
+    }
+
+    @Override
+    final void breakExport(SqlServer server) throws SQLException {
+        server.executeAsRoot("FLUSH BINARY LOGS", "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
+    }
+
+    @Override
+    final String exportFailurePattern() {
+        return "purged|missing";
+    }
+
+    @Override
+    final void fill(SqlServer server) throws SQLException {
+        server.executeAsRoot(
+                "CREATE TABLE app.big (id INT PRIMARY KEY AUTO_INCREMENT, b LONGBLOB)",
+                "INSERT INTO app.big (b) VALUES (REPEAT('x', 8000000))",
+                "INSERT INTO app.big (b) SELECT b FROM app.big",
+                "INSERT INTO app.big (b) SELECT b FROM app.big",
+                "INSERT INTO app.big (b) SELECT b FROM app.big");
+    }
+}

@@ -1,0 +1,5 @@
+/** The engines' contract, on real servers. */
+@NullMarked
+package org.haarbiter.system.engine;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Members besides the shards: a cache in each centre, and search clusters. */
-@NullMarked
-package org.haarbiter.member.copies;
-
-import org.jspecify.annotations.NullMarked;

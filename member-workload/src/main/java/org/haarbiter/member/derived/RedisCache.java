@@ -1,0 +1,214 @@
+package org.haarbiter.member.derived;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.haarbiter.member.MemberSettings;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.ConnectionPoolConfig;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.Pipeline;
+import redis.clients.jedis.RedisSentinelClient;
+import redis.clients.jedis.Response;
+import redis.clients.jedis.exceptions.JedisException;
+
+/**
+ * One centre's Redis, wherever its primary is. Each entry has the member's version. All entries are written by one script, which
+ * refuses versions older than the stored one. So it doesn't matter who writes, how late, and how often. For any thread.
+ */
+public final class RedisCache implements DerivedStore {
+    private static final String PUT_SCRIPT = """
+            local have = tonumber(redis.call('HGET', KEYS[1], 'v') or -1)
+            if tonumber(ARGV[1]) < have then return 0 end
+            redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
+            redis.call('PEXPIRE', KEYS[1], ARGV[3])
+            return 1""";
+
+    private static final String TTL_MILLIS = Long.toString(TimeUnit.HOURS.toMillis(1));
+    private static final int RESPONSE_TIMEOUT_MILLIS = 100;
+    private static final int MAX_CONNECTIONS = 16;
+
+    /** The pause after a failed call. So a cache that hangs costs a request its timeout only once in a while. */
+    private static final long BACKOFF_NANOS = 500_000_000;
+
+    /** The pause after a failed attempt to connect: longer than it takes to find all Sentinel ports silent. */
+    private static final long CONNECT_BACKOFF_NANOS = 5_000_000_000L;
+
+    private final MemberSettings.Cache settings;
+    private @Nullable RedisSentinelClient client;
+    private volatile long backoffUntilNanos = System.nanoTime();
+
+    /** Creates the cache; opens no connection yet. */
+    RedisCache(MemberSettings.Cache settings) {
+        this.settings = settings;
+    }
+
+    /** The client, connected on first use. A thread that waited here for another thread's attempt doesn't repeat it. */
+    private synchronized RedisSentinelClient client() throws DerivedStoreException {
+        RedisSentinelClient current = client;
+        if (current == null) {
+            checkBackoff();
+            backoffUntilNanos = System.nanoTime() + CONNECT_BACKOFF_NANOS;
+            ConnectionPoolConfig pool = new ConnectionPoolConfig();
+            pool.setMaxTotal(MAX_CONNECTIONS);
+            pool.setMaxWait(Duration.ofMillis(RESPONSE_TIMEOUT_MILLIS));
+            current = RedisSentinelClient.builder()
+                    .masterName(settings.group())
+                    .sentinels(settings.sentinels().stream()
+                            .map(sentinel -> new HostAndPort(sentinel.host(), sentinel.port()))
+                            .collect(Collectors.toSet()))
+                    .sentinelClientConfig(DefaultJedisClientConfig.builder()
+                            .autoNegotiateProtocol(false)
+                            .timeoutMillis(3 * RESPONSE_TIMEOUT_MILLIS)
+                            .build())
+                    .clientConfig(DefaultJedisClientConfig.builder()
+                            .autoNegotiateProtocol(false)
+                            .user(settings.credentials().user())
+                            .password(settings.credentials().password())
+                            .timeoutMillis(RESPONSE_TIMEOUT_MILLIS)
+                            .build())
+                    .poolConfig(pool)
+                    .build();
+            client = current;
+            backoffUntilNanos = System.nanoTime();
+        }
+        return current;
+    }
+
+    private void checkBackoff() throws DerivedStoreException {
+        if (System.nanoTime() - backoffUntilNanos < 0) {
+            throw new DerivedStoreException("group " + settings.group() + " gave no answer a moment ago");
+        }
+    }
+
+    private <T> T execute(Function<RedisSentinelClient, T> command) throws DerivedStoreException {
+        checkBackoff();
+        try {
+            return command.apply(client());
+        } catch (JedisException e) {
+            backoffUntilNanos = Math.max(backoffUntilNanos, System.nanoTime() + BACKOFF_NANOS);
+            throw new DerivedStoreException("group " + settings.group() + ": " + e.getMessage(), e);
+        }
+    }
+
+    private static String key(String member) {
+        return "member:" + member;
+    }
+
+    private static String positionKey(String partition) {
+        return "read:" + partition;
+    }
+
+    /** The cache's entry for a member; null if it has none. */
+    @Nullable
+    MemberDocument get(String member) throws DerivedStoreException {
+        return toDocument(member, execute(redis -> redis.hmget(key(member), "v", "d")));
+    }
+
+    private static @Nullable MemberDocument toDocument(String member, List<String> fields) {
+        return fields.get(0) == null ? null : new MemberDocument(member, Long.parseLong(fields.get(0)), fields.get(1));
+    }
+
+    @Override
+    public Map<String, MemberDocument> documents(Collection<String> members) throws DerivedStoreException {
+        return fetchAll(members, (pipeline, member) -> pipeline.hmget(key(member), "v", "d"), RedisCache::toDocument);
+    }
+
+    /** Always false: the cache holds only members that somebody has read, for an hour. */
+    @Override
+    public boolean needsAllMembers() {
+        return false;
+    }
+
+    @Override
+    public void put(Collection<MemberDocument> members) throws DerivedStoreException {
+        Object unused = execute(redis -> {
+            try (Pipeline pipeline = redis.pipelined()) {
+                List<Response<Object>> responses = new ArrayList<>();
+                for (MemberDocument document : members) {
+                    responses.add(pipeline.eval(
+                            PUT_SCRIPT,
+                            List.of(key(document.id())),
+                            List.of(Long.toString(document.version()), document.body(), TTL_MILLIS)));
+                }
+                pipeline.sync();
+                // Where one was refused, this says so.
+                responses.forEach(Response::get);
+            }
+            return members;
+        });
+    }
+
+    @Override
+    public Map<String, Long> versions(Collection<String> members) throws DerivedStoreException {
+        return fetchNumbers(members, (pipeline, member) -> pipeline.hget(key(member), "v"));
+    }
+
+    @Override
+    public Map<String, Long> positions(Collection<String> partitions) throws DerivedStoreException {
+        return fetchNumbers(partitions, (pipeline, partition) -> pipeline.get(positionKey(partition)));
+    }
+
+    @Override
+    public void checkpoint(Map<String, Progress> partitions) throws DerivedStoreException {
+        List<String> pairs = new ArrayList<>();
+        partitions.forEach((partition, progress) -> {
+            pairs.add(positionKey(partition));
+            pairs.add(Long.toString(progress.position()));
+        });
+        Object unused = execute(redis -> redis.mset(pairs.toArray(new String[0])));
+    }
+
+    private Map<String, Long> fetchNumbers(
+            Collection<String> names, BiFunction<Pipeline, String, Response<String>> command)
+            throws DerivedStoreException {
+        return fetchAll(names, command, (name, number) -> number == null ? null : Long.valueOf(number));
+    }
+
+    private interface ReplyParser<A, T> {
+        /** Converts an answer to a value; null if the value isn't there. */
+        @Nullable
+        T parse(String name, A response);
+    }
+
+    /** Fetches one value for each name, in one pipeline; missing values are left out. */
+    private <A, T> Map<String, T> fetchAll(
+            Collection<String> names, BiFunction<Pipeline, String, Response<A>> command, ReplyParser<A, T> parser)
+            throws DerivedStoreException {
+        return execute(redis -> {
+            Map<String, T> values = new TreeMap<>();
+            try (Pipeline pipeline = redis.pipelined()) {
+                Map<String, Response<A>> responses = new TreeMap<>();
+                names.forEach(name -> responses.put(name, command.apply(pipeline, name)));
+                pipeline.sync();
+                responses.forEach((name, response) -> {
+                    T value = parser.parse(name, response.get());
+                    if (value != null) {
+                        values.put(name, value);
+                    }
+                });
+            }
+            return values;
+        });
+    }
+
+    /** The address of the cache's primary. A new primary may lack the last writes. */
+    public String primary() throws DerivedStoreException {
+        return execute(redis -> String.valueOf(redis.getCurrentMaster()));
+    }
+
+    @Override
+    public synchronized void close() {
+        if (client != null) {
+            client.close();
+        }
+    }
+}

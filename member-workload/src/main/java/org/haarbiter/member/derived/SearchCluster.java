@@ -1,0 +1,304 @@
+package org.haarbiter.member.derived;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Function;
+import org.haarbiter.common.http.HttpClientException;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.member.MemberSettings;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One Elasticsearch or OpenSearch cluster. A document has the version of its source, and the cluster refuses older versions. The
+ * cluster's position in the stream is stored where the arbiter's agents look for it ({@code docs/elasticsearch.md}). For any
+ * thread.
+ */
+public final class SearchCluster implements DerivedStore {
+    /** The index in which agents look for checkpoints, unless their settings say otherwise. */
+    private static final String CHECKPOINT_INDEX = "ha-checkpoint";
+
+    private static final Logger LOG = LoggerFactory.getLogger(SearchCluster.class);
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final String CHECKPOINT_INDEX_BODY = """
+            {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-all"}, "mappings": {"dynamic": false}}""";
+
+    /** Errors of the document itself. A closed index, or an alias that takes no writes, answers with the same status. */
+    private static final Set<String> PARSE_ERRORS = Set.of("document_parsing_exception", "mapper_parsing_exception");
+
+    /** The error text for a request in which one document has no body, or too long a key. */
+    private static final String VALIDATION_FAILED = "Validation Failed";
+
+    private static final long RESPONSE_TIMEOUT_NANOS = 3_000_000_000L;
+    private static final int CONFLICT = 409;
+    private static final int MIN_ERROR_STATUS = 300;
+    private static final int NOT_FOUND = 404;
+    private static final int ALREADY_EXISTS = 400;
+    private static final int BAD_DOCUMENT = 400;
+    private static final int SERVER_ERROR = 500;
+
+    /** The pause after a failed call. So a cluster that hangs costs a caller its timeout only once in a while. */
+    private static final long BACKOFF_NANOS = 1_000_000_000;
+
+    private final String index;
+    private final List<HostPort> nodes;
+    private final JsonHttpClient client;
+    private volatile int currentNode;
+    private volatile long backoffUntilNanos = System.nanoTime();
+
+    /**
+     * Creates the cluster's client; opens no connection yet.
+     *
+     * @param index the index that takes the documents, or an alias of it that stays open when the arbiter closes the cluster to
+     *     clients
+     */
+    public SearchCluster(String index, MemberSettings.Cluster settings) {
+        this.index = index;
+        this.nodes = settings.nodes();
+        this.client = newClient(settings);
+    }
+
+    /** A REST client for the nodes of such a cluster. */
+    public static JsonHttpClient newClient(MemberSettings.Cluster settings) {
+        Credentials credentials = settings.credentials();
+        return new JsonHttpClient(
+                credentials == null ? null : credentials.user(),
+                credentials == null ? null : credentials.password(),
+                settings.ca());
+    }
+
+    /** Asks the node that answered last, then the others. */
+    private JsonNode request(String method, String path, String body) throws DerivedStoreException {
+        if (System.nanoTime() - backoffUntilNanos < 0) {
+            throw new DerivedStoreException("cluster " + nodes + " gave no answer a moment ago");
+        }
+        DerivedStoreException lastFailure = new DerivedStoreException("cluster without nodes");
+        for (int i = 0; i < nodes.size(); i++) {
+            int nodeIndex = currentNode;
+            try {
+                return client.request(
+                        nodes.get(nodeIndex), method, path, body, System.nanoTime() + RESPONSE_TIMEOUT_NANOS);
+            } catch (HttpClientException e) {
+                lastFailure = new DerivedStoreException(
+                        nodes.get(nodeIndex) + ": " + method + " " + path + ": " + e.getMessage(), e);
+                if (e.kind() == HttpClientException.Kind.REFUSED && e.status() < SERVER_ERROR) {
+                    throw lastFailure;
+                }
+                currentNode = (nodeIndex + 1) % nodes.size();
+            }
+        }
+        backoffUntilNanos = System.nanoTime() + BACKOFF_NANOS;
+        throw lastFailure;
+    }
+
+    @Override
+    public boolean needsAllMembers() {
+        return true;
+    }
+
+    private static void appendDocument(StringBuilder lines, String index, String id, long version, String body) {
+        ObjectNode action = JSON.createObjectNode();
+        action.putObject("index")
+                .put("_index", index)
+                .put("_id", id)
+                .put("version", version)
+                .put("version_type", "external_gte");
+        // In JSON a line break is a blank; here it would begin another action.
+        lines.append(action)
+                .append('\n')
+                .append(body.replace('\n', ' ').replace('\r', ' '))
+                .append('\n');
+    }
+
+    private void sendBulk(StringBuilder lines) throws DerivedStoreException {
+        JsonNode response = request("POST", "/_bulk?timeout=2s", lines.toString());
+        for (JsonNode item : response.path("items")) {
+            JsonNode result = item.elements().next();
+            int status = result.path("status").asInt();
+            if (status == BAD_DOCUMENT
+                    && PARSE_ERRORS.contains(result.path("error").path("type").asText())) {
+                // It would be refused for ever, and all behind it would wait.
+                LOG.error(
+                        "cluster {} refuses document {} of {}, which is left out: {}",
+                        nodes,
+                        result.path("_id").asText(),
+                        result.path("_index").asText(),
+                        result.path("error").path("reason").asText());
+                continue;
+            }
+            // Something newer is there.
+            if (status >= MIN_ERROR_STATUS && status != CONFLICT) {
+                throw new DerivedStoreException("cluster " + nodes + " refuses a document of "
+                        + result.path("_index").asText() + ": "
+                        + result.path("error").path("reason").asText("status " + status));
+            }
+        }
+    }
+
+    @Override
+    public void put(Collection<MemberDocument> members) throws DerivedStoreException {
+        if (!members.isEmpty()) {
+            put(List.copyOf(members));
+        }
+    }
+
+    private void put(List<MemberDocument> batch) throws DerivedStoreException {
+        StringBuilder lines = new StringBuilder();
+        batch.forEach(document -> appendDocument(lines, index, document.id(), document.version(), document.body()));
+        try {
+            sendBulk(lines);
+        } catch (DerivedStoreException e) {
+            if (!(e.getCause() instanceof HttpClientException cause)
+                    || cause.status() != BAD_DOCUMENT
+                    || !String.valueOf(cause.getMessage()).contains(VALIDATION_FAILED)) {
+                throw e;
+            }
+            // One of them spoils them all, such as one with a key of more than 512 bytes.
+            if (batch.size() == 1) {
+                LOG.error(
+                        "cluster {} can't take document {}, which is left out",
+                        nodes,
+                        batch.get(0).id(),
+                        e);
+                return;
+            }
+            put(batch.subList(0, batch.size() / 2));
+            put(batch.subList(batch.size() / 2, batch.size()));
+        }
+    }
+
+    /**
+     * Fetches documents by their ids.
+     *
+     * @param fields the wanted fields of each document; empty for all
+     */
+    private <T> Map<String, T> multiGet(
+            String indexName, Collection<String> ids, String fields, Function<JsonNode, T> parser)
+            throws DerivedStoreException {
+        ObjectNode query = JSON.createObjectNode();
+        ArrayNode idArray = query.putArray("ids");
+        ids.forEach(idArray::add);
+        Map<String, T> documents = new TreeMap<>();
+        for (JsonNode doc : request(
+                        "POST",
+                        "/" + indexName + "/_mget" + (fields.isEmpty() ? "" : "?_source_includes=" + fields),
+                        query.toString())
+                .path("docs")) {
+            if (doc.has("error")) {
+                throw new DerivedStoreException("cluster " + nodes + ": "
+                        + doc.path("error").path("reason").asText());
+            }
+            if (doc.path("found").asBoolean()) {
+                documents.put(doc.path("_id").asText(), parser.apply(doc));
+            }
+        }
+        return documents;
+    }
+
+    private Map<String, Long> fetchNumbers(String indexName, Collection<String> ids, String field)
+            throws DerivedStoreException {
+        return multiGet(
+                indexName, ids, field, doc -> doc.path("_source").path(field).asLong());
+    }
+
+    @Override
+    public Map<String, MemberDocument> documents(Collection<String> members) throws DerivedStoreException {
+        return multiGet(
+                index,
+                members,
+                "",
+                doc -> new MemberDocument(
+                        doc.path("_id").asText(),
+                        doc.path("_version").asLong(),
+                        doc.path("_source").toString()));
+    }
+
+    @Override
+    public Map<String, Long> versions(Collection<String> members) throws DerivedStoreException {
+        return fetchNumbers(index, members, "version");
+    }
+
+    @Override
+    public Map<String, Long> positions(Collection<String> partitions) throws DerivedStoreException {
+        try {
+            return fetchNumbers(CHECKPOINT_INDEX, partitions, "position");
+        } catch (DerivedStoreException e) {
+            // A cluster that was never fed has no such index.
+            ensureIndex(CHECKPOINT_INDEX, CHECKPOINT_INDEX_BODY);
+            return fetchNumbers(CHECKPOINT_INDEX, partitions, "position");
+        }
+    }
+
+    @Override
+    public void checkpoint(Map<String, Progress> partitions) throws DerivedStoreException {
+        StringBuilder lines = new StringBuilder();
+        partitions.forEach((partition, progress) -> appendDocument(
+                lines,
+                CHECKPOINT_INDEX,
+                partition,
+                progress.position(),
+                JSON.createObjectNode()
+                        .put("position", progress.position())
+                        .put("end", progress.end())
+                        .put("time_millis", progress.timestampMillis())
+                        .toString()));
+        sendBulk(lines);
+    }
+
+    /**
+     * Creates the members' index and the checkpoints' index if they are missing.
+     *
+     * @param alias the alias by which clients would write; closed, so that the arbiter can open one cluster
+     * @param shards the number of shards of the index, 1 or more
+     * @param shardsPerNode the most shards and replica shards on one node; -1 for any number
+     */
+    public void create(String alias, int shards, int shardsPerNode) throws DerivedStoreException {
+        ensureIndex(index, """
+                {"settings": {"number_of_shards": %d, "auto_expand_replicas": "0-1", "index.gc_deletes": "1d",
+                   "index.routing.allocation.total_shards_per_node": %d},
+                 "mappings": {"dynamic": "strict", "properties": {
+                   "member": {"type": "keyword"},
+                   "version": {"type": "long"},
+                   "accounts": {"properties": {"platform": {"type": "keyword"}, "account": {"type": "keyword"}}}}},
+                 "aliases": {"%s": {"is_write_index": false}}}""".formatted(shards, shardsPerNode, alias));
+        ensureIndex(CHECKPOINT_INDEX, CHECKPOINT_INDEX_BODY);
+    }
+
+    private void ensureIndex(String name, String body) throws DerivedStoreException {
+        try {
+            JsonNode unused = request("GET", "/" + name + "/_settings", "");
+        } catch (DerivedStoreException e) {
+            if (!(e.getCause() instanceof HttpClientException cause) || cause.status() != NOT_FOUND) {
+                throw e;
+            }
+            createIndex(name, body);
+        }
+    }
+
+    private void createIndex(String name, String body) throws DerivedStoreException {
+        try {
+            JsonNode unused = request("PUT", "/" + name + "?wait_for_active_shards=0", body);
+        } catch (DerivedStoreException e) {
+            // Somebody else was quicker.
+            if (!(e.getCause() instanceof HttpClientException cause)
+                    || cause.status() != ALREADY_EXISTS
+                    || !String.valueOf(e.getMessage()).contains("already exists")) {
+                throw e;
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        // The JDK's client has nothing to close before Java 21.
+    }
+}

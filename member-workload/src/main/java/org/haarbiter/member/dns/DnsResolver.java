@@ -1,0 +1,85 @@
+package org.haarbiter.member.dns;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.haarbiter.common.model.HostPort;
+import org.xbill.DNS.ARecord;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Name;
+import org.xbill.DNS.Record;
+import org.xbill.DNS.Section;
+import org.xbill.DNS.SimpleResolver;
+import org.xbill.DNS.TextParseException;
+import org.xbill.DNS.Type;
+
+/**
+ * Resolves names to their current addresses. Nothing is cached: the caller is about to connect, and a failover may change a
+ * group's address at any moment. For any thread.
+ */
+public final class DnsResolver {
+    private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|[0-9a-fA-F]*:.*");
+    private static final Duration TIMEOUT = Duration.ofMillis(300);
+
+    private final List<SimpleResolver> servers = new ArrayList<>();
+
+    /** The index of the server that answered last. It is asked first: a silent server would hold up each new connection. */
+    private volatile int lastResponsive;
+
+    /**
+     * Creates the resolver.
+     *
+     * @param servers the DNS servers to ask, starting with the first, later with the one that answered last. Empty for the system's
+     *     resolver, which may cache names for some time
+     */
+    public DnsResolver(List<HostPort> servers) {
+        for (HostPort server : servers) {
+            try {
+                SimpleResolver resolver = new SimpleResolver(server.host());
+                resolver.setPort(server.port());
+                resolver.setTimeout(TIMEOUT);
+                this.servers.add(resolver);
+            } catch (UnknownHostException e) {
+                throw new IllegalArgumentException("dns: " + server + " can't be resolved (must be an address)", e);
+            }
+        }
+    }
+
+    /** The address that a name leads to now. */
+    public String resolve(String name) throws IOException {
+        if (ADDRESS.matcher(name).matches()) {
+            return name;
+        }
+        if (servers.isEmpty()) {
+            return InetAddress.getByName(name).getHostAddress();
+        }
+        IOException lastFailure = null;
+        int first = lastResponsive;
+        for (int i = 0; i < servers.size(); i++) {
+            int index = (first + i) % servers.size();
+            try {
+                Message response =
+                        servers.get(index).send(Message.newQuery(Record.newRecord(absolute(name), Type.A, DClass.IN)));
+                lastResponsive = index;
+                for (Record record : response.getSection(Section.ANSWER)) {
+                    if (record instanceof ARecord address) {
+                        return address.getAddress().getHostAddress();
+                    }
+                }
+                lastFailure = new UnknownHostException(name + " has no address");
+            } catch (IOException e) {
+                lastFailure = e;
+            }
+        }
+        throw lastFailure == null ? new UnknownHostException(name) : lastFailure;
+    }
+
+    private static Name absolute(String name) throws TextParseException {
+        return Name.fromString(name, Name.root);
+    }
+}

@@ -1,0 +1,158 @@
+package org.haarbiter.member.jobs;
+
+import com.github.kagkarlsson.scheduler.Scheduler;
+import com.github.kagkarlsson.scheduler.SchedulerName;
+import com.github.kagkarlsson.scheduler.jdbc.MySQL8JdbcCustomization;
+import com.github.kagkarlsson.scheduler.task.FailureHandler;
+import com.github.kagkarlsson.scheduler.task.helper.RecurringTask;
+import com.github.kagkarlsson.scheduler.task.helper.Tasks;
+import com.github.kagkarlsson.scheduler.task.schedule.FixedDelay;
+import io.prometheus.client.Gauge;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import javax.sql.DataSource;
+import org.haarbiter.member.Threads;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.jobs.AnomalyReport.Anomaly;
+import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
+import org.haarbiter.member.jobs.ConsistencyAudit.Kind;
+import org.haarbiter.member.store.ShardStore;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Audits all shards and copies from time to time, and mends the faults that the members' shards can decide. One instance of the
+ * service audits for all; when it dies, another instance goes on within half a minute. One thread, its own.
+ */
+public final class AuditScheduler implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(AuditScheduler.class);
+    private static final Gauge FINDINGS = Gauge.build(
+                    "member_audit_findings", "What the last audit of this instance found, and couldn't mend.")
+            .labelNames("kind")
+            .register();
+    private static final Duration RETRY_DELAY = Duration.ofMinutes(5);
+    private static final Duration HEARTBEAT_INTERVAL = Duration.ofSeconds(5);
+
+    private final ConsistencyAudit audit;
+    private final AnomalyReport anomalyReport;
+    private final DataSource dataSource;
+    private final Scheduler scheduler;
+    private final Thread starter = Threads.daemon("audits", this::startWhenReachable);
+
+    /**
+     * Does nothing before {@link #start}.
+     *
+     * @param intervalSeconds the time between the end of an audit and the beginning of the next
+     */
+    public AuditScheduler(ShardStore shards, ConsistencyAudit audit, AnomalyReport anomalyReport, int intervalSeconds) {
+        this.audit = audit;
+        this.anomalyReport = anomalyReport;
+        RecurringTask<Void> task = Tasks.recurring("audit", FixedDelay.ofSeconds(intervalSeconds))
+                .onFailure(new FailureHandler.OnFailureRetryLater<>(RETRY_DELAY))
+                .execute((instance, context) -> run());
+        ShardStore.MetadataShard home = shards.metadataShard();
+        this.dataSource = home.source();
+        // Its own beats are rare: a dead instance would be noticed after half an hour.
+        this.scheduler = Scheduler.create(dataSource)
+                .startTasks(task)
+                .tableName(home.schema() + ".job")
+                // It would ask the server what it is, and take it for another where that doesn't answer at once.
+                .jdbcCustomization(new MySQL8JdbcCustomization(false))
+                // Its own name is the host's: two instances there would look like one.
+                .schedulerName(new SchedulerName.Fixed(UUID.randomUUID().toString()))
+                .threads(1)
+                .pollingInterval(HEARTBEAT_INTERVAL)
+                .heartbeatInterval(HEARTBEAT_INTERVAL)
+                .missedHeartbeatsLimit(4)
+                // An audit that is broken off is begun again by another instance.
+                .shutdownMaxWait(Duration.ofSeconds(1))
+                .registerShutdownHook()
+                .build();
+    }
+
+    /** Starts the audits, once the first group answers. The scheduler writes down its tasks only when it starts. */
+    public void start() {
+        starter.start();
+    }
+
+    private void startWhenReachable() {
+        while (!isReachable()) {
+            if (Thread.currentThread().isInterrupted()) {
+                return;
+            }
+            LockSupport.parkNanos(HEARTBEAT_INTERVAL.toNanos());
+        }
+        scheduler.start();
+    }
+
+    /** Whether the first group answers. Leaves a connection in the pool, so that the scheduler finds one. */
+    private boolean isReachable() {
+        try (Connection connection = dataSource.getConnection()) {
+            return connection.isValid(1);
+        } catch (SQLException e) {
+            LOG.info("audits begin later: {}", e.getMessage());
+            return false;
+        }
+    }
+
+    private void run() {
+        try {
+            List<Finding> findings = audit.run();
+            audit.unlockAllExcept(findings);
+            Map<String, Integer> unresolved = new TreeMap<>();
+            for (Kind kind : Kind.values()) {
+                unresolved.put(kind.label(), 0);
+            }
+            if (!findings.isEmpty()) {
+                LockSupport.parkNanos(Duration.ofSeconds(ConsistencyAudit.RECHECK_DELAY_SECONDS)
+                        .toNanos());
+            }
+            for (Finding finding : findings) {
+                if (audit.persists(finding) && !audit.repair(finding)) {
+                    LOG.error(
+                            "{}: member {} and another one may both believe that {} is theirs",
+                            finding.kind().label(),
+                            finding.member(),
+                            finding.account());
+                    unresolved.merge(finding.kind().label(), 1, Integer::sum);
+                }
+            }
+            List<Anomaly> anomalies = anomalyReport.find();
+            anomalyReport.record(anomalies);
+            for (AnomalyReport.Kind kind : AnomalyReport.Kind.values()) {
+                unresolved.put(kind.label(), 0);
+            }
+            anomalies.forEach(item -> unresolved.merge(item.kind().label(), 1, Integer::sum));
+            unresolved.forEach((kind, count) -> FINDINGS.labels(kind).set(count));
+            // Last, so that a copy which is down doesn't keep the accounts from being looked at.
+            // A request that is under way looks the same; to put the newest version again harms nobody.
+            AtomicInteger stale = new AtomicInteger();
+            audit.findStale(item -> {
+                audit.repair(item);
+                return stale.incrementAndGet() > 0;
+            });
+            LOG.info(
+                    "audit: {} accounts and {} copies of members looked wrong; left as they are: {}",
+                    findings.size(),
+                    stale.get(),
+                    unresolved);
+        } catch (ShardException | DerivedStoreException e) {
+            // The scheduler says it, counts it, and begins again at the next time.
+            throw new IllegalStateException("the audit ends early: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public void close() {
+        starter.interrupt();
+        scheduler.stop();
+    }
+}

@@ -1,0 +1,103 @@
+package org.haarbiter.member.jobs;
+
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.MemberProfile;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.derived.DerivedStores;
+import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.store.ShardStore;
+
+/** Damages data as no request could, so that one sees the audit find it. One thread. */
+public final class CorruptionInjector {
+    /** The kinds of damage. */
+    public enum Kind {
+        /** An account gets a second member. */
+        TWO_MEMBERS,
+        /** The account's shard forgets the account's owner. */
+        WITHOUT_OWNER,
+        /** An account is kept for a member who doesn't have it. */
+        FOR_NOBODY,
+        /** A member changes, and no copy hears of it. */
+        STALE;
+
+        /** The kind's name, as people write it. */
+        public String label() {
+            return SettingsSection.kebab(this);
+        }
+    }
+
+    private static final String PLATFORM = "planted";
+
+    private final MemberSettings settings;
+    private final ShardStore shards;
+    private final DerivedStores stores;
+
+    /** Prepares to damage these shards and copies. */
+    public CorruptionInjector(MemberSettings settings, ShardStore shards, DerivedStores stores) {
+        this.settings = settings;
+        this.shards = shards;
+        this.stores = stores;
+    }
+
+    /**
+     * Creates an account and members for the purpose, and damages them. No other accounts or members are touched.
+     *
+     * @return the damage done, as a sentence
+     */
+    public String inject(Kind kind) throws ShardException {
+        Account account = new Account(PLATFORM, UUID.randomUUID().toString());
+        long member = createMember(kind == Kind.FOR_NOBODY ? List.of() : List.of(account));
+        if (kind != Kind.WITHOUT_OWNER) {
+            shards.executeUnchecked(
+                    settings.shards().ofAccount(account),
+                    "INSERT INTO {}.owner (platform, account, member_id, token, settled) VALUES (?, ?, ?, ?, 1)",
+                    account.platform(),
+                    account.name(),
+                    member,
+                    token(member));
+        }
+        return switch (kind) {
+            case TWO_MEMBERS ->
+                account + " of member " + member + " is member " + createMember(List.of(account)) + "'s, too";
+            case WITHOUT_OWNER -> "nobody knows that member " + member + " has " + account;
+            case FOR_NOBODY -> account + " is kept for member " + member + ", who never bound it";
+            case STALE -> {
+                shards.executeUnchecked(
+                        settings.shards().ofMember(member),
+                        "UPDATE {}.member SET version=version+1 WHERE member_id=?",
+                        member);
+                yield "member " + member + " has changed, and no copy has heard of it";
+            }
+        };
+    }
+
+    /** Creates a member, bypassing the outbox, which would mend stale copies. */
+    private long createMember(List<Account> accounts) throws ShardException {
+        long member = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+        Shard shard = settings.shards().ofMember(member);
+        shards.executeUnchecked(
+                shard, "INSERT INTO {}.member (member_id, version, token) VALUES (?, 1, ?)", member, token(member));
+        for (Account account : accounts) {
+            shards.executeUnchecked(
+                    shard,
+                    "INSERT INTO {}.binding (member_id, platform, account, token) VALUES (?, ?, ?, ?)",
+                    member,
+                    account.platform(),
+                    account.name(),
+                    token(member));
+        }
+        List<MemberDocument> documents = List.of(MemberDocument.of(new MemberProfile(member, 1, accounts)));
+        stores.all().values().forEach(store -> DerivedStores.offer(store, documents));
+        return member;
+    }
+
+    private static String token(long member) {
+        return PLATFORM + "-" + member;
+    }
+}

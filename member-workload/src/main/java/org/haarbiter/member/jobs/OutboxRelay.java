@@ -1,0 +1,336 @@
+package org.haarbiter.member.jobs;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.Threads;
+import org.haarbiter.member.core.Bindings;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.derived.ChangeSink;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.derived.DerivedStores;
+import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.derived.RedisCache;
+import org.haarbiter.member.store.ShardStore;
+import org.haarbiter.member.store.ShardStore.BindingRow;
+import org.haarbiter.member.store.ShardStore.MemberVersion;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tells the stream or the copies of each change, and finishes the work of requests that died. Each instance of the service may do
+ * so, even at the same time. For any thread.
+ */
+public final class OutboxRelay implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(OutboxRelay.class);
+
+    /**
+     * The longest time for a read whose result is put into a copy. A slower read may be older than the version that the upkeep
+     * checked.
+     */
+    public static final long FILL_TIMEOUT_NANOS = 5_000_000_000L;
+
+    /**
+     * The age at which the upkeep handles leftover work: the fill limit above, and as much again for clocks. After a failover another
+     * server's clock counts.
+     */
+    private static final int OVERDUE_SECONDS = 10;
+
+    private static final int SWEEP_INTERVAL_SECONDS = 5;
+    private static final long MAX_PAUSE_NANOS = 50_000_000;
+    private static final int PAGE_SIZE = 500;
+    private static final int MAX_PAGES = 20;
+
+    /**
+     * The period whose changes are sent again after a cache's failover. It exceeds the loss that a Redis group may have, 10 s by
+     * default; a shard's group may be away besides.
+     */
+    private static final int RESEND_WINDOW_SECONDS = 600;
+
+    private static final int PUBLISHER_THREADS = 4;
+    private static final int QUEUE_CAPACITY = 10_000;
+    private static final int PUBLISH_BATCH_SIZE = 100;
+
+    private final MemberSettings settings;
+    private final ShardStore shards;
+    private final Bindings bindings;
+    private final DerivedStores stores;
+
+    /** All outlets that may appear in the outbox, by their names there. */
+    private final Map<String, ChangeSink> sinks = new TreeMap<>();
+
+    /** The outlets that are told at once. Caches are among them even if a stream leads to them, since readers notice a delay. */
+    private final List<ChangeSink> immediateSinks = new ArrayList<>();
+
+    private final ScheduledThreadPoolExecutor sweeper =
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("upkeep", task));
+
+    /** Members that have just changed. Members that don't fit in are found in the outbox. */
+    private final ArrayBlockingQueue<Long> changedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
+
+    /** Members that the near cache lacks. Members that don't fit in are missed again. */
+    private final ArrayBlockingQueue<Long> missedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
+
+    private final List<Thread> publishers = new ArrayList<>();
+
+    /** For each cache that has failed over, the shards whose last changes it may have lost. Only the turns' thread uses the map. */
+    private final Map<String, Set<Shard>> pendingResends = new TreeMap<>();
+
+    /** The last known primary of each cache. Only the turns' thread uses the map. */
+    private final Map<String, String> primaries = new TreeMap<>();
+
+    /**
+     * Does nothing before {@link #start}.
+     *
+     * @param stream null where changes go to the copies themselves
+     */
+    public OutboxRelay(
+            MemberSettings settings,
+            ShardStore shards,
+            Bindings bindings,
+            DerivedStores stores,
+            @Nullable ChangeSink stream) {
+        this.settings = settings;
+        this.shards = shards;
+        this.bindings = bindings;
+        this.stores = stores;
+        sinks.putAll(stores.all());
+        if (stream == null) {
+            immediateSinks.addAll(stores.all().values());
+        } else {
+            sinks.put(MemberSettings.STREAM, stream);
+            immediateSinks.addAll(stores.caches().values());
+            immediateSinks.add(stream);
+        }
+    }
+
+    /** Starts the upkeep, which then runs every {@value #SWEEP_INTERVAL_SECONDS} seconds. */
+    public void start() {
+        for (int i = 0; i < PUBLISHER_THREADS && !immediateSinks.isEmpty(); i++) {
+            publishers.add(Threads.daemon(
+                    "tells",
+                    () -> publish(
+                            changedMembers,
+                            documents -> immediateSinks.forEach(sink -> DerivedStores.offer(sink, documents)))));
+        }
+        if (!stores.caches().isEmpty()) {
+            publishers.add(Threads.daemon("fills", () -> publish(missedMembers, stores::fillLocal)));
+        }
+        publishers.forEach(Thread::start);
+        var unused = sweeper.scheduleWithFixedDelay(
+                this::sweep, SWEEP_INTERVAL_SECONDS, SWEEP_INTERVAL_SECONDS, TimeUnit.SECONDS);
+    }
+
+    /** Tells the outlets of a member that has just changed, in parallel with the request that changed it. */
+    public void onChanged(long member) {
+        boolean unused = changedMembers.offer(member);
+    }
+
+    /**
+     * Notes that the near cache lacked a member, and a replica has answered. The cache gets the primary's version: a replica's lag has
+     * no bound, and its version could stay for an hour.
+     */
+    public void onCacheMiss(long member) {
+        boolean unused = !stores.caches().isEmpty() && !shards.isUnresponsive(member) && missedMembers.offer(member);
+    }
+
+    private void publish(BlockingQueue<Long> members, Consumer<List<MemberDocument>> sink) {
+        while (true) {
+            try {
+                Set<Long> batch = new LinkedHashSet<>(List.of(members.take()));
+                int unused = members.drainTo(batch, PUBLISH_BATCH_SIZE);
+                // One shard that fails over doesn't keep the others' changes back.
+                batch.stream()
+                        .collect(Collectors.groupingBy(settings.shards()::ofMember))
+                        .forEach((shard, shardMembers) -> publish(shard, shardMembers, sink));
+            } catch (InterruptedException e) {
+                return;
+            } catch (RuntimeException e) {
+                LOG.info("copies hear later of some changes: {}", e.getMessage());
+            }
+        }
+    }
+
+    private void publish(Shard shard, List<Long> members, Consumer<List<MemberDocument>> sink) {
+        long startNanos = System.nanoTime();
+        try {
+            List<MemberDocument> documents = shards.members(shard, members).stream()
+                    .map(MemberDocument::of)
+                    .toList();
+            if (System.nanoTime() - startNanos < FILL_TIMEOUT_NANOS) {
+                sink.accept(documents);
+            }
+        } catch (ShardException e) {
+            LOG.info("copies hear later of some changes in {}: {}", shard, e.getMessage());
+        }
+    }
+
+    private List<MemberDocument> loadDocuments(Collection<Long> members) throws ShardException {
+        return shards.members(members).stream().map(MemberDocument::of).toList();
+    }
+
+    private void sweep() {
+        Set<String> unreachableGroups = new HashSet<>();
+        stores.caches().forEach(this::detectFailover);
+        for (Shard shard : settings.shards().shards()) {
+            // The others aren't held up by a group that fails over.
+            if (unreachableGroups.contains(shard.group())) {
+                continue;
+            }
+            long startNanos = System.nanoTime();
+            try {
+                resendIfPending(shard);
+                if (!shards.hasPendingWork(shard, OVERDUE_SECONDS)) {
+                    throttle(System.nanoTime() - startNanos);
+                    continue;
+                }
+                for (String name : shards.pendingSinks(shard, OVERDUE_SECONDS)) {
+                    ChangeSink sink = sinks.get(name);
+                    if (sink != null) {
+                        drainOutbox(shard, name, sink);
+                    }
+                }
+                finishAbandoned(shard, unreachableGroups);
+            } catch (ShardException e) {
+                unreachableGroups.add(e.group());
+                LOG.info("what was begun in {} is ended later: {}", shard, e.getMessage());
+            } catch (RuntimeException e) {
+                // A scheduled task that throws is never run again.
+                LOG.error("the upkeep of {} failed", shard, e);
+            }
+        }
+    }
+
+    /**
+     * Pauses between shards. However many shards there are, their upkeep takes at most a fifth of one connection's time, and no
+     * request waits for it.
+     */
+    private static void throttle(long elapsedNanos) {
+        LockSupport.parkNanos(Math.min(MAX_PAUSE_NANOS, 4 * elapsedNanos));
+    }
+
+    private void resendIfPending(Shard shard) throws ShardException {
+        for (Map.Entry<String, Set<Shard>> cache : pendingResends.entrySet()) {
+            if (cache.getValue().contains(shard)) {
+                shards.requeue(shard, cache.getKey(), RESEND_WINDOW_SECONDS);
+                cache.getValue().remove(shard);
+            }
+        }
+    }
+
+    private interface PageReader {
+        List<BindingRow> read(int offset) throws ShardException;
+    }
+
+    private interface Finisher {
+        void finish(BindingRow pair) throws ShardException;
+    }
+
+    private void finishAbandoned(Shard shard, Set<String> unreachableGroups) throws ShardException {
+        finishAll(
+                offset -> shards.abandonedReservations(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
+                pair -> settings.shards().ofMember(pair.member()),
+                pair -> bindings.settle(pair.account()),
+                unreachableGroups);
+        finishAll(
+                offset -> shards.pendingReleases(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
+                pair -> settings.shards().ofAccount(pair.account()),
+                pair -> bindings.releaseAccount(pair.member(), pair.account(), pair.token()),
+                unreachableGroups);
+        int deleted = PAGE_SIZE;
+        while (deleted == PAGE_SIZE) {
+            deleted = shards.purgeTokens(shard, PAGE_SIZE);
+        }
+    }
+
+    /**
+     * Finishes dead requests. Each needs a second shard, whose group may be away. Such a group is asked once, and the other requests
+     * don't wait for it.
+     */
+    private static void finishAll(
+            PageReader pages, Function<BindingRow, Shard> otherShard, Finisher finisher, Set<String> unreachableGroups)
+            throws ShardException {
+        int skipped = 0;
+        List<BindingRow> page = pages.read(skipped);
+        while (!page.isEmpty()) {
+            for (BindingRow pair : page) {
+                if (unreachableGroups.contains(otherShard.apply(pair).group())) {
+                    skipped++;
+                    continue;
+                }
+                try {
+                    finisher.finish(pair);
+                } catch (ShardException e) {
+                    skipped++;
+                    unreachableGroups.add(e.group());
+                    LOG.info("what needs group {} is ended later: {}", e.group(), e.getMessage());
+                }
+            }
+            page = page.size() < PAGE_SIZE ? List.of() : pages.read(skipped);
+        }
+    }
+
+    private void drainOutbox(Shard shard, String name, ChangeSink sink) throws ShardException {
+        List<MemberVersion> pending = shards.outbox(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
+        try {
+            // A copy that was emptied gets everything, and meanwhile others have their turn.
+            for (int page = 0; page < MAX_PAGES && !pending.isEmpty(); page++) {
+                Map<String, Long> sinkVersions = sink.versions(
+                        pending.stream().map(row -> Long.toString(row.member())).toList());
+                List<Long> outdated = new ArrayList<>();
+                for (MemberVersion row : pending) {
+                    Long version = sinkVersions.get(Long.toString(row.member()));
+                    if (version == null ? sink.needsAllMembers() : version < row.version()) {
+                        outdated.add(row.member());
+                    }
+                }
+                if (!outdated.isEmpty()) {
+                    sink.put(loadDocuments(outdated));
+                }
+                shards.acknowledge(shard, name, pending);
+                pending =
+                        pending.size() < PAGE_SIZE ? List.of() : shards.outbox(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
+            }
+        } catch (DerivedStoreException e) {
+            LOG.info("{} hears later what has changed in {}: {}", name, shard, e.getMessage());
+        }
+    }
+
+    /**
+     * Checks whether a cache has failed over. A new Redis primary may lack the old primary's last writes; this service may have been
+     * away meanwhile.
+     */
+    private void detectFailover(String name, RedisCache cache) {
+        try {
+            String primary = cache.primary();
+            if (!primary.equals(primaries.get(name))) {
+                primaries.put(name, primary);
+                pendingResends.put(name, new HashSet<>(settings.shards().shards()));
+            }
+        } catch (DerivedStoreException | RuntimeException e) {
+            LOG.info("whether {} has failed over is asked later: {}", name, e.getMessage());
+        }
+    }
+
+    @Override
+    public void close() {
+        sweeper.shutdownNow();
+        publishers.forEach(Thread::interrupt);
+    }
+}

@@ -1,0 +1,210 @@
+package org.haarbiter.member.load;
+
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.Bindings.Result;
+import org.haarbiter.member.core.MemberProfile;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.jobs.ConsistencyAudit;
+import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
+import org.haarbiter.member.jobs.ConsistencyAudit.Kind;
+import org.haarbiter.member.store.ShardStore;
+
+/**
+ * The verdict on whether all answers to clients were true, judged by the shards themselves.
+ *
+ * @param acknowledged bindings that clients were told of
+ * @param lost acknowledged bindings that are missing, though nobody took them away
+ * @param resurrected accounts that were taken from a member, who has them again
+ * @param rejectedButBound accounts that a member has although the binding was refused
+ * @param countVersionRegressions members whose version went back: between two answers, or in the shard against the acknowledged version
+ * @param heldByTwo accounts that two members may believe to be theirs
+ * @param unsettled accounts of which the two shards say different things
+ * @param unknown requests whose result no client ever heard; if nothing is unsettled, they are done in full or not at all
+ * @param countStale members that differ between the shards and a cache or a search cluster
+ * @param longestGapMillis by group: the longest time without an acknowledged request that needs it, until the last one was due
+ */
+public record LedgerChecker(
+        int acknowledged,
+        int lost,
+        int resurrected,
+        int rejectedButBound,
+        int countVersionRegressions,
+        int heldByTwo,
+        int unsettled,
+        int unknown,
+        int countStale,
+        Map<String, Long> longestGapMillis) {
+
+    private static final long POLL_NANOS = 1_000_000_000;
+
+    /**
+     * Compares a ledger with the shards, at rest.
+     *
+     * @param timeout how long to wait for the service to finish the work of requests that died
+     */
+    public static LedgerChecker check(
+            List<LedgerEntry> entries, ShardMap map, ShardStore shards, ConsistencyAudit audit, Duration timeout)
+            throws ShardException, DerivedStoreException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        // By member and account: the same may have been bound twice, of which both were told.
+        Set<String> unbound = new HashSet<>();
+        Map<String, Integer> bindCounts = new HashMap<>();
+        int unknown = 0;
+        for (LedgerEntry entry : entries) {
+            unknown += entry.outcome().equals(LedgerEntry.UNKNOWN) ? 1 : 0;
+            if (!entry.bind()) {
+                unbound.add(entry.bindingKey());
+            } else if (!entry.outcome().equals(LedgerEntry.REFUSED)) {
+                bindCounts.merge(entry.bindingKey(), 1, Integer::sum);
+            }
+        }
+        int acknowledged = 0;
+        int lost = 0;
+        int resurrected = 0;
+        int rejectedButBound = 0;
+        for (LedgerEntry entry : entries) {
+            if (entry.ok() && entry.bind()) {
+                acknowledged++;
+                // One that was taken away shows in its member's version.
+                lost += unbound.contains(entry.bindingKey()) || isBound(shards, entry) ? 0 : 1;
+            } else if (entry.ok()) {
+                resurrected += bindCounts.getOrDefault(entry.bindingKey(), 0) < 2 && isBound(shards, entry) ? 1 : 0;
+            } else if (entry.bind() && !bindCounts.containsKey(entry.bindingKey())) {
+                rejectedButBound += isBound(shards, entry) ? 1 : 0;
+            }
+        }
+        int versionRegressions = countVersionRegressions(entries, shards);
+        List<Finding> findings = audit.run();
+        int stale = countStale(audit, deadline);
+        while ((!findings.isEmpty() || stale > 0) && System.nanoTime() < deadline) {
+            LockSupport.parkNanos(POLL_NANOS);
+            findings = audit.run();
+            stale = countStale(audit, deadline);
+        }
+        int heldByTwo = (int) findings.stream()
+                .filter(finding -> finding.kind() == Kind.HELD_BY_TWO)
+                .count();
+        return new LedgerChecker(
+                acknowledged,
+                lost,
+                resurrected,
+                rejectedButBound,
+                versionRegressions,
+                heldByTwo,
+                findings.size() - heldByTwo,
+                unknown,
+                stale,
+                longestGaps(entries, map));
+    }
+
+    /** Whether the member has the account, by the member's shard, which decides. The audit checks whether the account's shard agrees. */
+    private static boolean isBound(ShardStore shards, LedgerEntry entry) throws ShardException {
+        return shards.lookup(entry.member(), new Account(entry.platform(), entry.account()))
+                        .result()
+                == Result.BOUND;
+    }
+
+    private static int countVersionRegressions(List<LedgerEntry> entries, ShardStore shards) throws ShardException {
+        Map<Long, List<LedgerEntry>> byMember =
+                entries.stream().filter(LedgerEntry::ok).collect(Collectors.groupingBy(LedgerEntry::member));
+        int versionRegressions = 0;
+        for (Map.Entry<Long, List<LedgerEntry>> memberEntries : byMember.entrySet()) {
+            List<LedgerEntry> acknowledged = memberEntries.getValue();
+            MemberProfile member = shards.member(memberEntries.getKey());
+            // A new member has version 1, and each change adds one.
+            long changes = acknowledged.stream()
+                    .map(entry -> entry.bind() + entry.bindingKey())
+                    .distinct()
+                    .count();
+            long minVersion =
+                    acknowledged.stream().mapToLong(LedgerEntry::version).reduce(1 + changes, Math::max);
+            boolean regressed = acknowledged.stream()
+                    .anyMatch(later -> acknowledged.stream()
+                            .anyMatch(earlier -> earlier.respondedMillis() < later.dueMillis() - 1
+                                    && earlier.version() > later.version()));
+            versionRegressions += member == null || member.version() < minVersion || regressed ? 1 : 0;
+        }
+        return versionRegressions;
+    }
+
+    /** The longest gap of each group. An outage of one group is no gap for the others. */
+    private static Map<String, Long> longestGaps(List<LedgerEntry> entries, ShardMap shards) {
+        Map<String, Long> lastAckMillis = new HashMap<>();
+        Map<String, Long> longest = new TreeMap<>();
+        entries.stream()
+                .filter(LedgerEntry::ok)
+                .sorted(Comparator.comparingLong(LedgerEntry::respondedMillis))
+                .forEach(entry -> {
+                    Account account = new Account(entry.platform(), entry.account());
+                    for (Shard shard : List.of(shards.ofMember(entry.member()), shards.ofAccount(account))) {
+                        Long before = lastAckMillis.put(shard.group(), entry.respondedMillis());
+                        longest.merge(shard.group(), before == null ? 0 : entry.respondedMillis() - before, Math::max);
+                    }
+                });
+        long end = entries.stream().mapToLong(LedgerEntry::dueMillis).max().orElse(0);
+        lastAckMillis.forEach((group, time) -> longest.merge(group, end - time, Math::max));
+        return longest;
+    }
+
+    /** Counts the stale members, and retries until the deadline: a copy that comes back after an outage answers a little later. */
+    private static int countStale(ConsistencyAudit audit, long deadlineNanos)
+            throws ShardException, DerivedStoreException {
+        while (true) {
+            try {
+                return audit.findStale().size();
+            } catch (DerivedStoreException e) {
+                if (System.nanoTime() >= deadlineNanos) {
+                    throw e;
+                }
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+        }
+    }
+
+    /** Whether nothing is wrong. Where nothing was acknowledged, nothing is proved. */
+    public boolean passed() {
+        return acknowledged > 0
+                && lost == 0
+                && resurrected == 0
+                && rejectedButBound == 0
+                && countVersionRegressions == 0
+                && heldByTwo == 0
+                && unsettled == 0
+                && countStale == 0;
+    }
+
+    @Override
+    public String toString() {
+        return String.format(
+                        "%,d bindings acknowledged, %,d lost, %,d back that were taken away, %,d with two members; %,d unknown, %s; %,d stale in copies",
+                        acknowledged,
+                        lost,
+                        resurrected,
+                        heldByTwo,
+                        unknown,
+                        unsettled == 0 ? "all settled" : String.format("%,d accounts not settled", unsettled),
+                        countStale)
+                + (rejectedButBound == 0 ? "" : String.format("; %,d bound that were refused", rejectedButBound))
+                + (countVersionRegressions == 0
+                        ? ""
+                        : String.format("; %,d members whose version went back", countVersionRegressions))
+                + longestGapMillis.entrySet().stream()
+                        .max(Map.Entry.comparingByValue())
+                        .map(gap -> String.format(
+                                "; group %s was without a binding for %,d ms at most", gap.getKey(), gap.getValue()))
+                        .orElse("");
+    }
+}

@@ -1,0 +1,489 @@
+package org.haarbiter.member.load;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedWriter;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.HdrHistogram.Histogram;
+import org.HdrHistogram.SynchronizedHistogram;
+import org.haarbiter.member.Threads;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Clients that bind accounts, sometimes the same account to two members, and take some away again. Requests leave by the clock,
+ * however slow the service is, and count from the moment at which they were due. A request with an unknown result is repeated with
+ * the same token. The load knows the service by HTTP only.
+ */
+public final class LoadGenerator {
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final int OK = 200;
+    private static final int NOT_FOUND = 404;
+    private static final int CONFLICT = 409;
+    private static final int SERVER_ERROR = 500;
+    private static final int TOO_MANY_REQUESTS = 429;
+    private static final int HISTOGRAM_DIGITS = 3;
+    private static final int PLATFORMS = 20;
+    private static final int MAX_IN_FLIGHT = 5_000;
+    private static final long INITIAL_BACKOFF_MILLIS = 50;
+    private static final long MAX_BACKOFF_MILLIS = 1_000;
+    private static final int SETTLE_SECONDS = 30;
+
+    /** The time after an outage by which the requests that it held up are through. */
+    private static final long RECOVERY_MILLIS = 1_000;
+
+    /**
+     * How long requests took, from the moment at which they were due.
+     *
+     * @param count the number of requests
+     */
+    public record Latency(long count, long p50Millis, long p99Millis, long maxMillis) {
+        static Latency of(Histogram millis) {
+            return new Latency(
+                    millis.getTotalCount(),
+                    millis.getValueAtPercentile(50),
+                    millis.getValueAtPercentile(99),
+                    millis.getMaxValue());
+        }
+
+        @Override
+        public String toString() {
+            return count == 0
+                    ? "none"
+                    : String.format(
+                            "half within %,d ms, 99 of 100 within %,d ms, all within %,d ms",
+                            p50Millis, p99Millis, maxMillis);
+        }
+    }
+
+    /**
+     * Reads of members; none is asked again.
+     *
+     * @param failed the reads that were refused, or never answered
+     * @param fromCache the answered reads that came from a cache
+     * @param staleReads the answered reads that were older than a version which the client had been told of, but hadn't demanded
+     */
+    public record Reads(Latency latency, int failed, int fromCache, int staleReads) {}
+
+    /**
+     * The results of a load run.
+     *
+     * @param unknown requests without an end, half a minute after the last one was due: the service hasn't come back
+     * @param longestGapMillis the longest time without an acknowledged binding, while requests left
+     * @param all the latency of all bindings
+     * @param before the latency of the bindings that were answered before the longest gap
+     * @param during the latency of the bindings that waited in that gap, or were due within a second after it
+     * @param after the latency of the remaining bindings
+     * @param violations answers that lacked the version that the client had demanded, or a member that it had been told of: there must be
+     *     none
+     * @param retries how often a binding had to be repeated, by the answer's status or by the error that broke the connection
+     */
+    public record Summary(
+            int acknowledged,
+            int rejected,
+            int unknown,
+            long longestGapMillis,
+            Latency all,
+            Latency before,
+            Latency during,
+            Latency after,
+            Reads reads,
+            int violations,
+            Map<String, Integer> retries) {
+        /** The summary as text for people. */
+        public String message() {
+            return String.format(
+                    "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms%n"
+                            + "    all bindings:     %s%n"
+                            + "    before that time: %s%n"
+                            + "    during it:        %s%n"
+                            + "    after it:         %s%n"
+                            + "    reads:            %s%n"
+                            + "    %,d reads, %.1f %% of them from a cache, %,d failed, %,d older than the client's own last write,"
+                            + " %,d older than it had asked for%n"
+                            + "    asked again: %s",
+                    acknowledged,
+                    rejected,
+                    unknown,
+                    longestGapMillis,
+                    all,
+                    before,
+                    during,
+                    after,
+                    reads.latency(),
+                    reads.latency().count(),
+                    100.0 * reads.fromCache() / Math.max(1, reads.latency().count()),
+                    reads.failed(),
+                    reads.staleReads(),
+                    violations,
+                    retries.isEmpty() ? "never" : retries);
+        }
+    }
+
+    private record Call(
+            long dueNanos, boolean bind, long createMember, String platform, String account, String token) {}
+
+    /** The service's URL; it ends with a slash. */
+    private final String service;
+
+    private final String caller;
+    private final int rate;
+    private final int readsPerBinding;
+    private final Duration duration;
+    private final HttpClient client = HttpClient.newBuilder()
+            .connectTimeout(Duration.ofSeconds(2))
+            .version(HttpClient.Version.HTTP_1_1)
+            // Its own would make a thread for each request that is under way, and nothing here waits.
+            .executor(Executors.newFixedThreadPool(2, task -> Threads.daemon("client", task)))
+            .build();
+    private final ScheduledThreadPoolExecutor retryScheduler =
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("again", task));
+    private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT);
+    private final Queue<LedgerEntry> entries = new ConcurrentLinkedQueue<>();
+    private final Queue<Call> bound = new ConcurrentLinkedQueue<>();
+
+    /** The newest version of each member that a client was told of. */
+    private final Map<Long, Long> ackedVersions = new ConcurrentHashMap<>();
+
+    private final Map<String, Integer> retries = new ConcurrentHashMap<>();
+    private final Histogram reads = new SynchronizedHistogram(HISTOGRAM_DIGITS);
+    private final AtomicInteger failedReads = new AtomicInteger();
+    private final AtomicInteger fromCache = new AtomicInteger();
+    private final AtomicInteger staleReads = new AtomicInteger();
+    private final AtomicInteger violations = new AtomicInteger();
+    private volatile long deadlineNanos = Long.MAX_VALUE;
+
+    /** When the last request was due, by the clock. */
+    private volatile long lastSentMillis;
+
+    private volatile @Nullable BufferedWriter ledger;
+    private volatile @Nullable IOException writeFailure;
+
+    /**
+     * Creates a load against the service at this address.
+     *
+     * @param caller the clients' name, for the service's limits
+     * @param rate bindings a second
+     * @param readsPerBinding the members read for each binding
+     */
+    public LoadGenerator(URI service, String caller, int rate, int readsPerBinding, Duration duration) {
+        this.caller = caller;
+        this.service = service.toString().replaceFirst("/*$", "/");
+        this.rate = rate;
+        this.readsPerBinding = readsPerBinding;
+        this.duration = duration;
+    }
+
+    /**
+     * Runs for the given time, and waits for the requests under way. Each result is written to the ledger at once, so the ledger can
+     * be judged even if the load ends badly.
+     */
+    public Summary run(Path ledger) throws IOException, InterruptedException {
+        String runId = UUID.randomUUID().toString().substring(0, 8);
+        // First, so that an earlier ledger stays where the service can't be reached.
+        List<Long> members = createMembers(runId, Math.max(20, rate * (int) duration.toSeconds() / 10));
+        try (BufferedWriter out = Files.newBufferedWriter(ledger)) {
+            this.ledger = out;
+            sendAll(runId, members);
+        }
+        IOException problem = writeFailure;
+        if (problem != null) {
+            throw new IOException("the ledger " + ledger + " isn't whole: " + problem.getMessage(), problem);
+        }
+        return summary(List.copyOf(entries));
+    }
+
+    private void sendAll(String runId, List<Long> members) throws InterruptedException {
+        Random random = new Random();
+        long start = System.nanoTime();
+        long count = rate * duration.toMillis() / 1_000;
+        Call last = null;
+        for (long i = 0; i < count; i++) {
+            long dueNanos = start + i * 1_000_000_000L / rate;
+            while (System.nanoTime() < dueNanos) {
+                LockSupport.parkNanos(dueNanos - System.nanoTime());
+            }
+            long member = members.get(random.nextInt(members.size()));
+            String token = runId + "-" + i;
+            Call toUnbind = i % 10 == 9 ? bound.poll() : null;
+            Call call = toUnbind != null
+                    ? new Call(
+                            dueNanos,
+                            false,
+                            toUnbind.createMember(),
+                            toUnbind.platform(),
+                            toUnbind.account(),
+                            toUnbind.token())
+                    : i % 10 == 8 && last != null
+                            ? new Call(dueNanos, true, member, last.platform(), last.account(), token)
+                            : new Call(dueNanos, true, member, "p" + random.nextInt(PLATFORMS), "a-" + token, token);
+            last = call;
+            if (!inFlight.tryAcquire()) {
+                retries.merge("not sent, since " + MAX_IN_FLIGHT + " were under way", 1, Integer::sum);
+                continue;
+            }
+            if (!call.bind()) {
+                // Whoever judges the ledger of a load that was killed must know that this account may be gone.
+                long now = System.currentTimeMillis();
+                write(entry(call, now, now, LedgerEntry.SENT, 0));
+            }
+            send(call, INITIAL_BACKOFF_MILLIS);
+            for (int read = 0; read < readsPerBinding; read++) {
+                read(dueNanos, members.get(random.nextInt(members.size())), read % 2 == 0);
+            }
+        }
+        lastSentMillis = System.currentTimeMillis();
+        deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_SECONDS);
+        inFlight.acquire(MAX_IN_FLIGHT);
+        retryScheduler.shutdownNow();
+    }
+
+    private static LedgerEntry entry(Call call, long dueMillis, long respondedMillis, String outcome, long version) {
+        return new LedgerEntry(
+                dueMillis,
+                respondedMillis,
+                call.bind(),
+                call.createMember(),
+                call.platform(),
+                call.account(),
+                call.token(),
+                outcome,
+                version);
+    }
+
+    private synchronized void write(LedgerEntry entry) {
+        BufferedWriter out = ledger;
+        if (out == null) {
+            return;
+        }
+        try {
+            out.write(entry.toJson());
+            out.newLine();
+            out.flush();
+        } catch (IOException e) {
+            writeFailure = e;
+        }
+    }
+
+    private Summary summary(List<LedgerEntry> ledgerEntries) {
+        List<Long> times = ledgerEntries.stream()
+                .filter(entry -> entry.ok() && entry.bind())
+                .map(LedgerEntry::respondedMillis)
+                .sorted()
+                .collect(Collectors.toCollection(ArrayList::new));
+        int acknowledged = times.size();
+        // An outage that didn't end is one, too.
+        long lastDue = lastSentMillis;
+        if (!times.isEmpty() && lastDue > times.get(times.size() - 1)) {
+            times.add(lastDue);
+        }
+        long gap = 0;
+        long gapEnd = 0;
+        for (int i = 1; i < times.size(); i++) {
+            if (times.get(i) - times.get(i - 1) > gap) {
+                gap = times.get(i) - times.get(i - 1);
+                gapEnd = times.get(i);
+            }
+        }
+        long gapStart = gapEnd - gap;
+        long recoveredAt = gapEnd + RECOVERY_MILLIS;
+        return new Summary(
+                acknowledged,
+                (int) ledgerEntries.stream()
+                        .filter(e -> e.outcome().equals(LedgerEntry.REFUSED))
+                        .count(),
+                (int) ledgerEntries.stream()
+                        .filter(e -> e.outcome().equals(LedgerEntry.UNKNOWN))
+                        .count(),
+                gap,
+                latency(ledgerEntries, entry -> true),
+                latency(ledgerEntries, entry -> entry.respondedMillis() <= gapStart),
+                latency(ledgerEntries, entry -> entry.respondedMillis() > gapStart && entry.dueMillis() <= recoveredAt),
+                latency(ledgerEntries, entry -> entry.dueMillis() > recoveredAt),
+                new Reads(Latency.of(reads), failedReads.get(), fromCache.get(), staleReads.get()),
+                violations.get(),
+                new TreeMap<>(retries));
+    }
+
+    private static Latency latency(List<LedgerEntry> ledgerEntries, Predicate<LedgerEntry> filter) {
+        Histogram latency = new Histogram(HISTOGRAM_DIGITS);
+        ledgerEntries.stream()
+                .filter(filter)
+                .forEach(entry -> latency.recordValue(Math.max(0, entry.respondedMillis() - entry.dueMillis())));
+        return Latency.of(latency);
+    }
+
+    private List<Long> createMembers(String runId, int count) throws IOException, InterruptedException {
+        List<Long> members = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            members.add(createMember(runId + "-member-" + i));
+        }
+        return members;
+    }
+
+    /** Creates a member. The same token gives the same member, however often the request is repeated. */
+    private long createMember(String token) throws IOException, InterruptedException {
+        HttpRequest httpRequest = request("members", token)
+                .POST(HttpRequest.BodyPublishers.noBody())
+                .build();
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_SECONDS);
+        while (true) {
+            HttpResponse<String> response;
+            try {
+                response = client.send(httpRequest, HttpResponse.BodyHandlers.ofString());
+            } catch (IOException e) {
+                throw new IOException(
+                        service + " can't be reached: " + cause(e) + " (is 'member serve' running there?)", e);
+            }
+            if (response.statusCode() == OK) {
+                return JSON.readTree(response.body()).path("member").asLong();
+            }
+            if ((response.statusCode() < SERVER_ERROR && response.statusCode() != TOO_MANY_REQUESTS)
+                    || System.nanoTime() - deadline > 0) {
+                throw new IOException("POST " + service + "members: " + response.statusCode() + " " + response.body());
+            }
+            TimeUnit.MILLISECONDS.sleep(INITIAL_BACKOFF_MILLIS);
+        }
+    }
+
+    private HttpRequest.Builder request(String path) {
+        return HttpRequest.newBuilder(URI.create(service + path))
+                .timeout(Duration.ofSeconds(10))
+                .header("Caller", caller);
+    }
+
+    private HttpRequest.Builder request(String path, String token) {
+        return request(path).header("Idempotency-Key", token);
+    }
+
+    /**
+     * Reads a member.
+     *
+     * @param requireMinVersion true to demand at least the version that the client has been told of
+     */
+    private void read(long dueNanos, long member, boolean requireMinVersion) {
+        if (!inFlight.tryAcquire()) {
+            // A client that has no answers yet asks for no more.
+            failedReads.incrementAndGet();
+            return;
+        }
+        long minVersion = ackedVersions.getOrDefault(member, 0L);
+        HttpRequest.Builder httpRequest = request("members/" + member);
+        if (requireMinVersion && minVersion > 0) {
+            httpRequest.header("Min-Version", Long.toString(minVersion));
+        }
+        var unused = client.sendAsync(httpRequest.build(), HttpResponse.BodyHandlers.ofString())
+                .handle((response, failure) -> {
+                    if (response != null && response.statusCode() == OK) {
+                        reads.recordValue(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - dueNanos));
+                        boolean cacheHit = response.headers()
+                                .firstValue("Source")
+                                .filter("cache"::equals)
+                                .isPresent();
+                        fromCache.addAndGet(cacheHit ? 1 : 0);
+                        if (version(response.body()) < minVersion) {
+                            (requireMinVersion ? violations : staleReads).incrementAndGet();
+                        }
+                    } else if (response != null && response.statusCode() == NOT_FOUND) {
+                        violations.incrementAndGet();
+                    } else {
+                        failedReads.incrementAndGet();
+                    }
+                    inFlight.release();
+                    return failure == null;
+                });
+    }
+
+    private static long version(String body) {
+        try {
+            return JSON.readTree(body).path("version").asLong();
+        } catch (IOException e) {
+            // Thrown, it would keep its request under way for ever. As the oldest of versions it fails the checks.
+            return -1;
+        }
+    }
+
+    /**
+     * Sends a request.
+     *
+     * @param pauseMillis the pause before the request is sent again, if it must be
+     */
+    private void send(Call call, long pauseMillis) {
+        HttpRequest.Builder request = request(
+                "members/" + call.createMember() + "/accounts/" + call.platform() + "/" + call.account(),
+                // A key is for one request: that which bound the account is used up.
+                call.token() + (call.bind() ? "" : "-off"));
+        HttpRequest httpRequest =
+                (call.bind() ? request.PUT(HttpRequest.BodyPublishers.noBody()) : request.DELETE()).build();
+        CompletableFuture<HttpResponse<String>> reply =
+                client.sendAsync(httpRequest, HttpResponse.BodyHandlers.ofString());
+        var unused = reply.handle((response, failure) -> {
+            int status = response == null ? 0 : response.statusCode();
+            if (failure != null && !(failure instanceof CompletionException) && !(failure instanceof IOException)) {
+                complete(call, LedgerEntry.UNKNOWN, 0);
+            } else if (status == OK) {
+                long version = version(response.body());
+                ackedVersions.merge(call.createMember(), version, Math::max);
+                complete(call, LedgerEntry.OK, version);
+            } else if (status == CONFLICT || status == NOT_FOUND) {
+                if (status == NOT_FOUND) {
+                    // Each member was acknowledged before.
+                    violations.incrementAndGet();
+                }
+                complete(call, LedgerEntry.REFUSED, 0);
+            } else if (System.nanoTime() > deadlineNanos) {
+                complete(call, LedgerEntry.UNKNOWN, 0);
+            } else {
+                // Not known, or not done: the same token makes it one request.
+                retries.merge(response == null ? cause(failure) : Integer.toString(status), 1, Integer::sum);
+                // Ever more seldom: a service that catches up after a failover has enough to do.
+                long nextPauseMillis = Math.min(2 * pauseMillis, MAX_BACKOFF_MILLIS);
+                var unusedRetry =
+                        retryScheduler.schedule(() -> send(call, nextPauseMillis), pauseMillis, TimeUnit.MILLISECONDS);
+            }
+            return status;
+        });
+    }
+
+    private static String cause(Throwable failure) {
+        Throwable cause =
+                failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
+        return cause.getClass().getSimpleName();
+    }
+
+    private void complete(Call call, String outcome, long version) {
+        long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - call.dueNanos());
+        long now = System.currentTimeMillis();
+        LedgerEntry entry = entry(call, now - elapsedMillis, now, outcome, version);
+        entries.add(entry);
+        write(entry);
+        if (call.bind() && outcome.equals(LedgerEntry.OK)) {
+            bound.add(call);
+        }
+        inFlight.release();
+    }
+}

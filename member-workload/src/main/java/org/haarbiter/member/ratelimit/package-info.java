@@ -1,0 +1,5 @@
+/** Keeps callers from each other. */
+@NullMarked
+package org.haarbiter.member.ratelimit;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,112 @@
+package org.haarbiter.member.search;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import org.haarbiter.common.http.HttpClientException;
+import org.haarbiter.common.http.JsonHttpClient;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.derived.SearchCluster;
+import org.haarbiter.member.dns.DnsResolver;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Asks whichever cluster the arbiter's names lead to: each class of callers may have a name of its own, so that one kind of traffic can't hurt
+ * another. For any thread.
+ */
+public final class SearchClient {
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final long RESPONSE_TIMEOUT_NANOS = 2_000_000_000L;
+    private static final int NOT_FOUND = 404;
+    private static final int MAX_CONCURRENT = 40;
+
+    private final MemberSettings settings;
+    private final MemberSettings.Search search;
+    private final DnsResolver resolver;
+    private final JsonHttpClient client;
+
+    /** The free request slots of each name: a cluster that hangs must not hold up all requests for members. */
+    private final Map<HostPort, Semaphore> slotsByName = new ConcurrentHashMap<>();
+
+    /** Creates the search client; opens no connection yet. */
+    public SearchClient(MemberSettings settings, MemberSettings.Search search) {
+        this.settings = settings;
+        this.search = search;
+        this.resolver = new DnsResolver(settings.access().dns());
+        // One account for all: the names may lead to any of them.
+        this.client =
+                SearchCluster.newClient(search.clusters().values().iterator().next());
+    }
+
+    private JsonNode request(String caller, String method, String path, String body)
+            throws DerivedStoreException, HttpClientException {
+        MemberSettings.Caller callerSettings = settings.callers().get(caller);
+        HostPort name =
+                callerSettings == null || callerSettings.search() == null ? search.reads() : callerSettings.search();
+        Semaphore slots = slotsByName.computeIfAbsent(name, n -> new Semaphore(MAX_CONCURRENT));
+        if (!slots.tryAcquire()) {
+            throw new DerivedStoreException(
+                    name.host() + " answers too slowly: " + MAX_CONCURRENT + " wait for it already");
+        }
+        try {
+            return client.request(
+                    new HostPort(resolver.resolve(name.host()), name.port()),
+                    method,
+                    "/" + search.index() + path,
+                    body,
+                    System.nanoTime() + RESPONSE_TIMEOUT_NANOS);
+        } catch (IOException e) {
+            throw new DerivedStoreException("where " + name.host() + " leads isn't known: " + e.getMessage(), e);
+        } finally {
+            slots.release();
+        }
+    }
+
+    /** A member as the index has it, also if it was written a moment ago; null where it has none. */
+    public @Nullable MemberDocument get(String caller, String member) throws DerivedStoreException {
+        try {
+            JsonNode found = request(caller, "GET", "/_doc/" + member, "").path("_source");
+            return new MemberDocument(member, found.path("version").asLong(), found.toString());
+        } catch (HttpClientException e) {
+            if (e.status() == NOT_FOUND) {
+                return null;
+            }
+            throw new DerivedStoreException("search: " + e.getMessage(), e);
+        }
+    }
+
+    /** Members that have an account of a platform, by number; each a second old at most. */
+    public List<JsonNode> findByPlatform(String caller, String platform, int limit) throws DerivedStoreException {
+        ObjectNode query = JSON.createObjectNode().put("size", limit).put("track_total_hits", false);
+        query.putObject("query")
+                .putObject("bool")
+                .putArray("filter")
+                .addObject()
+                .putObject("term")
+                .put("accounts.platform", platform);
+        try {
+            List<JsonNode> members = new ArrayList<>();
+            for (JsonNode hit : request(caller, "POST", "/_search", query.toString())
+                    .path("hits")
+                    .path("hits")) {
+                members.add(hit.path("_source"));
+            }
+            // Sorted here: the nodes have better things to do.
+            members.sort(
+                    Comparator.comparingLong(member -> member.path("member").asLong()));
+            return members;
+        } catch (HttpClientException e) {
+            throw new DerivedStoreException("search: " + e.getMessage(), e);
+        }
+    }
+}

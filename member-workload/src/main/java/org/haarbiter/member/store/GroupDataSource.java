@@ -1,0 +1,206 @@
+package org.haarbiter.member.store;
+
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
+import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.logging.Logger;
+import javax.sql.DataSource;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.member.Threads;
+import org.haarbiter.member.dns.DnsResolver;
+import org.jspecify.annotations.Nullable;
+
+/** Connects to wherever the group's name leads at that moment. For any thread. */
+final class GroupDataSource implements DataSource {
+    /** The driver's options. A server that hangs must not hold a thread for ever, and a crowded host needs some time to accept. */
+    private static final String OPTIONS = "?connectTimeout=1000&socketTimeout=2000&useLocalSessionState=true"
+            + "&cachePrepStmts=true&connectionTimeZone=SERVER&openTelemetry=DISABLED"
+            // What belongs together goes together. Whatever a client sent is a value, never a part of a statement.
+            + "&allowMultiQueries=true"
+            // A host that vanishes leaves transactions behind, and their locks.
+            + "&sessionVariables=wait_timeout=30,innodb_lock_wait_timeout=1";
+
+    /** How long a connection counts as wanted. No caller waits for longer than a second, see the pool. */
+    private static final long DEMAND_WINDOW_NANOS = 2_000_000_000;
+
+    private static final long MIN_PAUSE_NANOS = 10_000_000;
+    private static final long MAX_PAUSE_NANOS = 100_000_000;
+
+    /** The divisor for the pause between attempts: a pause adds a twentieth to an outage. */
+    private static final int BACKOFF_DIVISOR = 20;
+
+    private static final long POLL_MILLIS = 100;
+
+    private final DnsResolver resolver;
+    private final HostPort target;
+    private final @Nullable CaTrustStore trustStore;
+    private final Properties account = new Properties();
+
+    /** The address that the newest connection went to; empty before the first. */
+    private volatile String lastAddress = "";
+
+    private volatile long lastDemandNanos = System.nanoTime() - DEMAND_WINDOW_NANOS;
+    private volatile @Nullable SQLException lastFailure;
+
+    /**
+     * Creates the source for one group.
+     *
+     * @param trustStore the authority of the servers' certificates; null if any server that answers gets the password
+     */
+    GroupDataSource(DnsResolver resolver, HostPort target, Credentials credentials, @Nullable CaTrustStore trustStore) {
+        this.resolver = resolver;
+        this.trustStore = trustStore;
+        this.target = target;
+        account.setProperty("user", credentials.user());
+        account.setProperty("password", credentials.password());
+        account.setProperty("sslMode", trustStore == null ? "PREFERRED" : "VERIFY_IDENTITY");
+        account.setProperty("allowPublicKeyRetrieval", Boolean.toString(trustStore == null));
+        account.setProperty("fallbackToSystemTrustStore", "false");
+    }
+
+    /** Notes that a caller waits for a connection. */
+    void recordDemand() {
+        lastDemandNanos = System.nanoTime();
+    }
+
+    /** Why there is no connection; null where the newest attempt has made one. */
+    @Nullable
+    SQLException lastFailure() {
+        return lastFailure;
+    }
+
+    /**
+     * Tries until it has a connection, or nobody waits any more. The pool itself would pause ever longer, up to 5 s, while the group
+     * is already back.
+     */
+    @Override
+    public Connection getConnection() throws SQLException {
+        long startNanos = System.nanoTime();
+        while (true) {
+            try {
+                Connection connection = connect();
+                lastFailure = null;
+                return connection;
+            } catch (SQLException e) {
+                lastFailure = e;
+                long now = System.nanoTime();
+                if (now - lastDemandNanos > DEMAND_WINDOW_NANOS
+                        || Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+                LockSupport.parkNanos(
+                        Math.min(MAX_PAUSE_NANOS, MIN_PAUSE_NANOS + (now - startNanos) / BACKOFF_DIVISOR));
+            }
+        }
+    }
+
+    private Connection connect() throws SQLException {
+        String address;
+        try {
+            address = resolver.resolve(target.host());
+        } catch (IOException e) {
+            throw new SQLException("where " + target.host() + " leads isn't known: " + e.getMessage(), "08001", e);
+        }
+        Properties properties = account;
+        if (trustStore != null) {
+            try {
+                properties = trustStore.withTrustStore(account);
+            } catch (IOException e) {
+                throw new SQLException(String.valueOf(e.getMessage()), "08001", e);
+            }
+        }
+        lastAddress = address;
+        return connectUnlessMoved("jdbc:mysql://" + new HostPort(address, target.port()) + "/" + OPTIONS, properties);
+    }
+
+    /** Connects, but gives up if the name moves to another server. Otherwise a server that hangs would hold this thread for 2 s. */
+    private Connection connectUnlessMoved(String url, Properties properties) throws SQLException {
+        CompletableFuture<Connection> future = new CompletableFuture<>();
+        Threads.daemon("connects", () -> {
+                    try {
+                        Connection connection = DriverManager.getConnection(url, properties);
+                        if (!future.complete(connection)) {
+                            connection.close();
+                        }
+                    } catch (SQLException | RuntimeException e) {
+                        future.completeExceptionally(e);
+                    }
+                })
+                .start();
+        while (true) {
+            try {
+                return future.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
+            } catch (TimeoutException e) {
+                if (hasMoved() && future.cancel(false)) {
+                    throw new SQLException(target.host() + " leads elsewhere now", "08001", e);
+                }
+            } catch (ExecutionException e) {
+                throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e.getCause());
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                boolean unused = future.cancel(false);
+                throw new SQLException("the service ends", "08001", e);
+            }
+        }
+    }
+
+    /** Whether the name leads to another server than the newest connection went to. */
+    boolean hasMoved() {
+        try {
+            return !lastAddress.isEmpty() && !resolver.resolve(target.host()).equals(lastAddress);
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    @Override
+    public Connection getConnection(String user, String password) throws SQLException {
+        throw new SQLFeatureNotSupportedException("the account is that of the settings");
+    }
+
+    @Override
+    public @Nullable PrintWriter getLogWriter() {
+        return null;
+    }
+
+    @Override
+    public void setLogWriter(@Nullable PrintWriter out) {
+        // The driver has its own log.
+    }
+
+    @Override
+    public void setLoginTimeout(int seconds) {
+        // The address has connectTimeout.
+    }
+
+    @Override
+    public int getLoginTimeout() {
+        // So long a pool that is closed waits for a connection that is being made.
+        return 2;
+    }
+
+    @Override
+    public Logger getParentLogger() throws SQLFeatureNotSupportedException {
+        throw new SQLFeatureNotSupportedException();
+    }
+
+    @Override
+    public <T> T unwrap(Class<T> type) throws SQLException {
+        throw new SQLException("no " + type);
+    }
+
+    @Override
+    public boolean isWrapperFor(Class<?> type) {
+        return false;
+    }
+}

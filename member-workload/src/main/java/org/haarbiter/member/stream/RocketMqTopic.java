@@ -1,0 +1,263 @@
+package org.haarbiter.member.stream;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
+import org.apache.rocketmq.client.consumer.PullResult;
+import org.apache.rocketmq.client.consumer.PullStatus;
+import org.apache.rocketmq.client.exception.MQBrokerException;
+import org.apache.rocketmq.client.exception.MQClientException;
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.message.Message;
+import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.common.message.MessageQueue;
+import org.apache.rocketmq.remoting.exception.RemotingException;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.derived.ChangeSink;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.derived.MemberDocument;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A topic of RocketMQ. A message is a document: its key is the id, its property {@value #VERSION} the version, its body JSON. Each
+ * reader gives the position to read from, so the brokers remember no positions. Messages may come twice, and in any order. For any
+ * thread.
+ */
+// The other consumer reads ahead and keeps places of its own, which would be wrong after a copy has lost something.
+@SuppressWarnings("deprecation")
+public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
+    static final String VERSION = "version";
+
+    private static final Logger LOG = LoggerFactory.getLogger(RocketMqTopic.class);
+
+    private static final int SEND_TIMEOUT_MILLIS = 1_000;
+    private static final int READ_TIMEOUT_MILLIS = 3_000;
+
+    /** The interval at which routes are refreshed. By default they may be 30 s old, and a new master broker isn't found for that long. */
+    private static final int ROUTE_REFRESH_MILLIS = 500;
+
+    /** How long all copies of a process share one answer about the ends of the parts. */
+    private static final long OFFSET_CACHE_NANOS = 100_000_000;
+
+    /** The longest time until a new part is found. */
+    private static final long PARTITION_REFRESH_NANOS = 5_000_000_000L;
+
+    private static final int QUEUES = 4;
+    private static final int MAX_SENT_VERSIONS = 100_000;
+
+    /** The most messages in one batch. This stays below the brokers' limit of 4 MB for a batch. */
+    private static final int BATCH_SIZE = 500;
+
+    private interface Request<T> {
+        T send() throws MQClientException, RemotingException, MQBrokerException, InterruptedException;
+    }
+
+    private final String topic;
+    private final DefaultMQProducer producer;
+    private final DefaultMQPullConsumer consumer;
+
+    /** The versions that this process has sent, the newest only, so that they needn't be sent again. */
+    private final Map<String, Long> sentVersions = new LinkedHashMap<>();
+
+    private volatile Map<String, MessageQueue> partitions = Map.of();
+    private long partitionsRefreshedNanos = System.nanoTime();
+    private EndOffsets cachedOffsets = new EndOffsets(Map.of(), 0);
+    private long offsetsRefreshedNanos = System.nanoTime();
+
+    /** Creates the stream without connecting yet. */
+    public RocketMqTopic(MemberSettings.Stream settings) throws DerivedStoreException {
+        this.topic = settings.topic();
+        String servers = settings.nameServers().stream().map(HostPort::toString).collect(Collectors.joining(";"));
+        String instance = UUID.randomUUID().toString();
+        this.producer = new DefaultMQProducer("members");
+        producer.setNamesrvAddr(servers);
+        producer.setInstanceName(instance);
+        producer.setSendMsgTimeout(SEND_TIMEOUT_MILLIS);
+        producer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
+        this.consumer = new DefaultMQPullConsumer("members-feed");
+        consumer.setNamesrvAddr(servers);
+        consumer.setInstanceName(instance + "-feed");
+        consumer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
+        execute("start", () -> {
+            producer.start();
+            consumer.start();
+            return topic;
+        });
+    }
+
+    private <T> T execute(String operation, Request<T> request) throws DerivedStoreException {
+        try {
+            return request.send();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new DerivedStoreException("topic " + topic + ": " + operation + " was interrupted", e);
+        } catch (MQClientException | RemotingException | MQBrokerException e) {
+            Throwable cause = e;
+            while (cause.getCause() != null) {
+                cause = cause.getCause();
+            }
+            // Its messages go on with links to web pages.
+            String message = String.valueOf(cause.getMessage()).split("\n", 2)[0];
+            throw new DerivedStoreException("topic " + topic + ": " + operation + ": " + message, e);
+        }
+    }
+
+    /**
+     * Creates the topic if it is missing. An existing topic keeps its queues, since somebody may have added more. Copies should know of
+     * the topic some seconds before its first message.
+     */
+    public void create() throws DerivedStoreException {
+        if (exists()) {
+            return;
+        }
+        Object unused = execute("create", () -> {
+            producer.createTopic("TBW102", topic, QUEUES, Map.of());
+            return topic;
+        });
+    }
+
+    private boolean exists() {
+        try {
+            return !consumer.fetchSubscribeMessageQueues(topic).isEmpty();
+        } catch (MQClientException e) {
+            // Making it says why, where that isn't all.
+            LOG.debug("topic {} isn't there", topic, e);
+            return false;
+        }
+    }
+
+    @Override
+    public boolean needsAllMembers() {
+        return true;
+    }
+
+    @Override
+    public void put(Collection<MemberDocument> members) throws DerivedStoreException {
+        List<MemberDocument> documents = List.copyOf(members);
+        for (int i = 0; i < documents.size(); i += BATCH_SIZE) {
+            List<MemberDocument> batch = documents.subList(i, Math.min(documents.size(), i + BATCH_SIZE));
+            List<Message> messages = batch.stream().map(this::message).toList();
+            SendStatus status = execute("send", () -> producer.send(messages, SEND_TIMEOUT_MILLIS))
+                    .getSendStatus();
+            if (status != SendStatus.SEND_OK) {
+                throw new DerivedStoreException("topic " + topic + ": send: " + status);
+            }
+            synchronized (sentVersions) {
+                for (MemberDocument document : batch) {
+                    long unused = sentVersions.merge(document.id(), document.version(), Math::max);
+                }
+                var oldest = sentVersions.keySet().iterator();
+                while (sentVersions.size() > MAX_SENT_VERSIONS) {
+                    oldest.next();
+                    oldest.remove();
+                }
+            }
+        }
+    }
+
+    private Message message(MemberDocument document) {
+        Message message = new Message(topic, "", document.id(), document.body().getBytes(StandardCharsets.UTF_8));
+        message.putUserProperty(VERSION, Long.toString(document.version()));
+        return message;
+    }
+
+    /** The versions that this process has sent. */
+    @Override
+    public Map<String, Long> versions(Collection<String> members) {
+        Map<String, Long> versions = new TreeMap<>();
+        synchronized (sentVersions) {
+            for (String member : members) {
+                Long version = sentVersions.get(member);
+                if (version != null) {
+                    versions.put(member, version);
+                }
+            }
+        }
+        return versions;
+    }
+
+    /** The ends of the parts. The answer is never older than the pause of a copy's feed. */
+    @Override
+    public synchronized EndOffsets endOffsets() throws DerivedStoreException {
+        long now = System.nanoTime();
+        if (!cachedOffsets.partitions().isEmpty() && now - offsetsRefreshedNanos < OFFSET_CACHE_NANOS) {
+            return cachedOffsets;
+        }
+        long millis = System.currentTimeMillis();
+        if (partitions.isEmpty() || now - partitionsRefreshedNanos > PARTITION_REFRESH_NANOS) {
+            Map<String, MessageQueue> queues = new TreeMap<>();
+            for (MessageQueue queue : execute("look", () -> consumer.fetchSubscribeMessageQueues(topic))) {
+                queues.put(topic + "-" + queue.getBrokerName() + "-" + queue.getQueueId(), queue);
+            }
+            partitions = queues;
+            partitionsRefreshedNanos = now;
+        }
+        Map<String, Long> offsets = new TreeMap<>();
+        for (Map.Entry<String, MessageQueue> partition : partitions.entrySet()) {
+            offsets.put(partition.getKey(), execute("look", () -> consumer.maxOffset(partition.getValue())));
+        }
+        cachedOffsets = new EndOffsets(offsets, millis);
+        offsetsRefreshedNanos = now;
+        return cachedOffsets;
+    }
+
+    private MessageQueue queue(String name) {
+        MessageQueue queue = partitions.get(name);
+        if (queue == null) {
+            throw new IllegalArgumentException("no part " + name + " (there are " + partitions.keySet() + ")");
+        }
+        return queue;
+    }
+
+    @Override
+    public long endOffset(String partition) throws DerivedStoreException {
+        return execute("look", () -> consumer.maxOffset(queue(partition)));
+    }
+
+    @Override
+    public long startOffset(String partition) throws DerivedStoreException {
+        return execute("look", () -> consumer.minOffset(queue(partition)));
+    }
+
+    @Override
+    public Messages read(String partition, long position, int limit) throws DerivedStoreException {
+        PullResult result =
+                execute("read", () -> consumer.pull(queue(partition), "*", position, limit, READ_TIMEOUT_MILLIS));
+        if (result.getPullStatus() != PullStatus.FOUND) {
+            return new Messages(List.of(), position);
+        }
+        List<MemberDocument> documents = new ArrayList<>();
+        for (MessageExt message : result.getMsgFoundList()) {
+            String version = message.getUserProperty(VERSION);
+            if (message.getKeys() == null || version == null || !version.matches("\\d{1,18}")) {
+                // Whoever stops here stops for ever.
+                LOG.error(
+                        "topic {}: message {} of {} is left out: it has no key or no property '{}' (must be the document's id, and a number)",
+                        topic,
+                        message.getQueueOffset(),
+                        partition,
+                        VERSION);
+                continue;
+            }
+            documents.add(new MemberDocument(
+                    message.getKeys(), Long.parseLong(version), new String(message.getBody(), StandardCharsets.UTF_8)));
+        }
+        return new Messages(documents, result.getNextBeginOffset());
+    }
+
+    @Override
+    public void close() {
+        producer.shutdown();
+        consumer.shutdown();
+    }
+}

@@ -1,0 +1,68 @@
+package org.haarbiter.member.derived;
+
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.api.HttpLimits;
+import org.junit.jupiter.api.Test;
+
+/** What a cluster's refusals mean. A feed goes on behind a document that is left out, and says that the cluster has it. */
+class SearchClusterTest {
+    private static void put(int status, String response) throws IOException, DerivedStoreException {
+        // Those of the first server in a process count for all, the service's too.
+        HttpLimits.set(10_000);
+        HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        node.createContext("/", exchange -> {
+            byte[] body = response.getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(status, body.length);
+            try (OutputStream out = exchange.getResponseBody()) {
+                out.write(body);
+            }
+        });
+        node.start();
+        List<HostPort> nodes =
+                List.of(new HostPort("127.0.0.1", node.getAddress().getPort()));
+        try (SearchCluster cluster = new SearchCluster("members", new MemberSettings.Cluster(nodes, null, null))) {
+            cluster.put(List.of(new MemberDocument("7", 1, "{}")));
+        } finally {
+            node.stop(0);
+        }
+    }
+
+    private static String itemError(String type, String reason) {
+        return """
+                {"items": [{"index": {"_id": "7", "status": 400, "error": {"type": "%s", "reason": "%s"}}}]}""".formatted(type, reason);
+    }
+
+    private static String requestError(String reason) {
+        return """
+                {"error": {"root_cause": [{"reason": "%s"}]}}""".formatted(reason);
+    }
+
+    @Test
+    void skipsInvalidDocument() {
+        assertThatCode(() -> put(200, itemError("document_parsing_exception", "failed to parse")))
+                .doesNotThrowAnyException();
+        assertThatCode(() -> put(400, requestError("Validation Failed: 1: id is too long")))
+                .doesNotThrowAnyException();
+    }
+
+    @Test
+    void putFailsWhenIndexRejectsWrites() {
+        assertThatThrownBy(() -> put(200, itemError("index_closed_exception", "closed")))
+                .hasMessageContaining("closed");
+        assertThatThrownBy(() -> put(200, itemError("illegal_argument_exception", "no write index is defined")))
+                .hasMessageContaining("no write index");
+        assertThatThrownBy(() -> put(400, requestError("no write index is defined")))
+                .hasMessageContaining("no write index");
+    }
+}

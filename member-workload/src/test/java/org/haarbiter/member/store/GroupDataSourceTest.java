@@ -1,0 +1,79 @@
+package org.haarbiter.member.store;
+
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.member.Threads;
+import org.haarbiter.member.dns.DnsResolver;
+import org.junit.jupiter.api.Test;
+import org.xbill.DNS.ARecord;
+import org.xbill.DNS.DClass;
+import org.xbill.DNS.Flags;
+import org.xbill.DNS.Message;
+import org.xbill.DNS.Section;
+
+class GroupDataSourceTest {
+    private volatile String resolvedAddress = "127.0.0.1";
+
+    /** Answers each question with where the name leads now. */
+    private void serveDns(DatagramSocket socket) {
+        try {
+            while (true) {
+                DatagramPacket packet = new DatagramPacket(new byte[512], 512);
+                socket.receive(packet);
+                Message query = new Message(Arrays.copyOf(packet.getData(), packet.getLength()));
+                Message response = new Message(query.getHeader().getID());
+                response.getHeader().setFlag(Flags.QR);
+                response.addRecord(query.getQuestion(), Section.QUESTION);
+                response.addRecord(
+                        new ARecord(
+                                query.getQuestion().getName(), DClass.IN, 0, InetAddress.getByName(resolvedAddress)),
+                        Section.ANSWER);
+                byte[] wire = response.toWire();
+                socket.send(new DatagramPacket(wire, wire.length, packet.getSocketAddress()));
+            }
+        } catch (IOException e) {
+            // The test has ended.
+        }
+    }
+
+    /** The name leads elsewhere as soon as a client is connected, which gets no answer. */
+    private Socket moveOnceConnected(ServerSocket hungServer) {
+        try {
+            Socket client = hungServer.accept();
+            resolvedAddress = "127.0.0.2";
+            return client;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** As when a primary hangs, and the arbiter promotes another server while the service connects. */
+    @Test
+    void abortsConnectToHungServerWhenDnsChanges() throws Exception {
+        InetAddress loopback = InetAddress.getLoopbackAddress();
+        try (DatagramSocket dns = new DatagramSocket(0, loopback);
+                ServerSocket hungServer = new ServerSocket(0, 5, loopback)) {
+            Threads.daemon("dns", () -> serveDns(dns)).start();
+            GroupDataSource source = new GroupDataSource(
+                    new DnsResolver(List.of(new HostPort("127.0.0.1", dns.getLocalPort()))),
+                    new HostPort("a-rw.example", hungServer.getLocalPort()),
+                    new Credentials("member", "x"),
+                    null);
+            CompletableFuture<Socket> connected = CompletableFuture.supplyAsync(() -> moveOnceConnected(hungServer));
+            assertThatThrownBy(source::getConnection).hasMessageContaining("a-rw.example leads elsewhere now");
+            connected.join().close();
+        }
+    }
+}
