@@ -61,7 +61,9 @@ public final class MemberBench implements Callable<Integer> {
 
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(15);
     private static final int FIRST_PORT = 18_081;
-    private static final String[] TABLES = {"member", "binding", "attempt", "given_up", "former", "owner", "outbox"};
+    private static final String[] TABLES = {
+        "member", "binding", "attempt", "pending_release", "former_member", "owner", "outbox"
+    };
 
     @Option(
             names = "--runs",
@@ -157,7 +159,7 @@ public final class MemberBench implements Callable<Integer> {
                     run + 1, serviceMillis[run], directMillis[run]);
         }
         reportDistribution("without a binding, kill -9", "service_outage_ms", serviceMillis);
-        reportDistribution("without a bare write at the same time", "bare_outage_ms", directMillis);
+        reportDistribution("without a bare write at the same time", "direct_outage_ms", directMillis);
     }
 
     private void reportDistribution(String label, String name, double[] millis) {
@@ -176,7 +178,7 @@ public final class MemberBench implements Callable<Integer> {
         double[] cpuAfterBindings = {ProcessStats.cpuSeconds(serverPid), ProcessStats.cpuSeconds(servicePid)};
         JsonNode readReport =
                 runLoad(fleet, fleet.url(), READ_TEST_RATE, READS_PER_BINDING, COST_SECONDS, workDir.resolve("ledger"));
-        int reads = readReport.at("/reads/answered/count").asInt();
+        int reads = readReport.at("/reads/latency/count").asInt();
         double cpuAfterReads = ProcessStats.cpuSeconds(serverPid);
         double serviceCpuAfterReads = ProcessStats.cpuSeconds(servicePid);
         int writes;
@@ -202,23 +204,26 @@ public final class MemberBench implements Callable<Integer> {
         double transactionCpu = measureTransactions(primary, transactions);
         double cpuPerBinding = (cpuAfterBindings[0] - cpuAtStart[0]) / Math.max(1, bindings);
         reportCost(
-                "MySQL, for a binding or its end", "mysql_ms_a_binding", cpuAfterBindings[0] - cpuAtStart[0], bindings);
-        reportCost("MySQL, for a bare insert", "mysql_ms_an_insert", cpuAfterInserts - cpuAfterReads, writes);
-        reportCost("MySQL, for a bare transaction", "mysql_ms_a_transaction", transactionCpu, transactions);
+                "MySQL, for a binding or its end",
+                "mysql_ms_per_binding",
+                cpuAfterBindings[0] - cpuAtStart[0],
+                bindings);
+        reportCost("MySQL, for a bare insert", "mysql_ms_per_insert", cpuAfterInserts - cpuAfterReads, writes);
+        reportCost("MySQL, for a bare transaction", "mysql_ms_per_transaction", transactionCpu, transactions);
         reportCost(
                 "MySQL, for a member that is read",
-                "mysql_ms_a_read",
+                "mysql_ms_per_read",
                 cpuAfterReads - cpuAfterBindings[0] - cpuPerBinding * countSuccesses(workDir.resolve("ledger")),
                 reads);
-        reportCost("MySQL, for a bare select", "mysql_ms_a_select", cpuAfterSelects - cpuAfterInserts, selects);
+        reportCost("MySQL, for a bare select", "mysql_ms_per_select", cpuAfterSelects - cpuAfterInserts, selects);
         reportCost(
                 "the service, for a binding or its end",
-                "service_ms_a_binding",
+                "service_ms_per_binding",
                 cpuAfterBindings[1] - cpuAtStart[1],
                 bindings);
         reportCost(
                 "the service, for a member that is read",
-                "service_ms_a_read",
+                "service_ms_per_read",
                 serviceCpuAfterReads
                         - cpuAfterBindings[1]
                         - (cpuAfterBindings[1] - cpuAtStart[1])

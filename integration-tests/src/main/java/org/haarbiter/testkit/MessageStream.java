@@ -44,7 +44,7 @@ public final class MessageStream implements Topic, AutoCloseable {
     private static final int CONFLICT = 409;
 
     /**
-     * The consumer's pause. It is shorter than the pause of {@code member feed}: a switch waits for two pauses, and the figures should
+     * The consumer's pause. It is shorter than the pause of {@code member consume}: a switch waits for two pauses, and the figures should
      * measure the arbiter.
      */
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
@@ -108,7 +108,7 @@ public final class MessageStream implements Topic, AutoCloseable {
         idlePartitions.add(partition);
     }
 
-    /** Starts the consumer of {@code member feed} for this cluster, with its connections on that host. */
+    /** Starts the consumer of {@code member consume} for this cluster, with its connections on that host. */
     public void startConsumer(ElasticsearchCluster cluster, Host host) throws IOException {
         MemberSettings.Cluster nodes = new MemberSettings.Cluster(
                 cluster.nodes().stream().map(ElasticsearchNode::http).toList(), null, null);

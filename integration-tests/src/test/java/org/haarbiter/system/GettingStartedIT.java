@@ -141,7 +141,7 @@ class GettingStartedIT {
         });
     }
 
-    /** Two clusters of a node each; between them the stream, and `member feed` as its consumer. */
+    /** Two clusters of a node each; between them the stream, and `member consume` as its consumer. */
     @Test
     void elasticsearchTutorialWorks() throws Exception {
         Path workDir = TestCluster.newWorkDirectory("ha-arbiter-start-");
@@ -169,7 +169,7 @@ class GettingStartedIT {
             for (ElasticsearchCluster cluster : clusters) {
                 createIndex(cluster, page);
             }
-            running.add(startFeed(workDir, brokers, clusters));
+            running.add(startConsumer(workDir, brokers, clusters));
             running.add(startDaemon("ha-master", workDir.resolve("m1"), masterSettings()));
             for (ElasticsearchCluster cluster : clusters) {
                 String host = cluster.address().host();
@@ -235,7 +235,7 @@ class GettingStartedIT {
     }
 
     /** The settings of docs/member.md, without a password. */
-    private static ChildProcess startFeed(Path workDir, RocketMq brokers, List<ElasticsearchCluster> clusters)
+    private static ChildProcess startConsumer(Path workDir, RocketMq brokers, List<ElasticsearchCluster> clusters)
             throws IOException {
         String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/member.md"));
         int start = page.indexOf("    stream: {name-servers: ");
@@ -245,12 +245,12 @@ class GettingStartedIT {
                 .replace("10.0.1.31:9200", clusters.get(0).address().toString())
                 .replace("10.0.2.31:9200", clusters.get(1).address().toString())
                 .replace(", credentials-file: es.yaml, ca-file: es-ca.pem", "");
-        Path file = Files.writeString(workDir.resolve("feed.yaml"), settings);
+        Path file = Files.writeString(workDir.resolve("consumer.yaml"), settings);
         ChildProcess process = new ChildProcess(
-                "feed",
+                "consumer",
                 Host.local(),
-                List.of(TestCluster.launcher("member"), "--config", file.toString(), "feed"),
-                workDir.resolve("feed.log"));
+                List.of(TestCluster.launcher("member"), "--config", file.toString(), "consume"),
+                workDir.resolve("consumer.log"));
         process.start();
         return process;
     }

@@ -56,7 +56,8 @@ class MemberIT {
                     .doesNotStartWith("0 bindings acknowledged");
             assertThat(get(fleet, "/members?platform=p1")).contains("\"platform\":\"p1\"");
             assertThat(get(fleet, "/members?platform=")).contains("must be ?platform=PLATFORM");
-            assertThat(get(fleet, "/metrics")).contains("member_request_seconds_count{call=\"PUT members/5\"");
+            assertThat(get(fleet, "/metrics"))
+                    .contains("member_request_duration_seconds_count{route=\"PUT members/5\"");
             verifyIdempotencyKeyIsSingleUse(fleet);
             verifyCorruptionIsDetected(fleet, ledger);
         }

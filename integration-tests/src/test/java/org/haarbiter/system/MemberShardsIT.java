@@ -143,7 +143,7 @@ class MemberShardsIT {
         assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.NO_MEMBER);
         assertThat(shards.create(3, "m3")).isEqualTo(1);
         assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.VOID);
-        assertThat(shards.resolveToken(3, earlyAccount, "key-f")).isEqualTo(TokenState.OVER);
+        assertThat(shards.resolveToken(3, earlyAccount, "key-f")).isEqualTo(TokenState.USED);
         assertThat(bindings.bind(3, earlyAccount, "key-f").result()).isEqualTo(Result.VOID);
         assertThat(bindings.bind(3, earlyAccount, "key-g")).isEqualTo(new BindResponse(Result.BOUND, 2));
         assertThat(shards.resolveToken(3, earlyAccount, "key-g")).isEqualTo(TokenState.BOUND);
@@ -198,10 +198,10 @@ class MemberShardsIT {
                         "3 members have given up wanders:dora within 30 days", "member 101 has more than 10 accounts");
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
-                "UPDATE {}.former SET at=at - INTERVAL 31 DAY WHERE member_id=100");
+                "UPDATE {}.former_member SET at=at - INTERVAL 31 DAY WHERE member_id=100");
         assertThat(report.find())
                 .extracting(AnomalyReport.Anomaly::kind)
-                .containsExactly(AnomalyReport.Kind.MANY_ACCOUNTS);
+                .containsExactly(AnomalyReport.Kind.TOO_MANY_ACCOUNTS);
         report.record(report.find());
 
         assertThat(shards.reserve(reusedAccount, 102, "dies").settled()).isFalse();
@@ -209,7 +209,9 @@ class MemberShardsIT {
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
                 "UPDATE {}.owner SET reserved_at=reserved_at - INTERVAL 61 MINUTE WHERE token='dies'");
-        assertThat(report.find()).extracting(AnomalyReport.Anomaly::kind).contains(AnomalyReport.Kind.OLD_RESERVATION);
+        assertThat(report.find())
+                .extracting(AnomalyReport.Anomaly::kind)
+                .contains(AnomalyReport.Kind.STALE_RESERVATION);
     }
 
     private void verifyAuditFindsCorruption(MemberSettings settings, ShardStore shards, Bindings bindings)
@@ -218,16 +220,16 @@ class MemberShardsIT {
         ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, stores);
         assertThat(audit.run()).isEmpty();
         for (CorruptionInjector.Kind corruption : List.of(
-                CorruptionInjector.Kind.WITHOUT_OWNER,
-                CorruptionInjector.Kind.FOR_NOBODY,
-                CorruptionInjector.Kind.TWO_MEMBERS)) {
+                CorruptionInjector.Kind.MISSING_OWNER,
+                CorruptionInjector.Kind.ORPHANED_OWNER,
+                CorruptionInjector.Kind.DUPLICATE_BINDING)) {
             String injected = new CorruptionInjector(settings, shards, stores).inject(corruption);
             List<Finding> found = audit.run();
             assertThat(found).as(injected).hasSize(1);
             Finding finding = found.get(0);
             assertThat(audit.persists(finding)).as(injected).isTrue();
-            assertThat(audit.repair(finding)).as(injected).isEqualTo(finding.kind() != Kind.HELD_BY_TWO);
-            assertThat(audit.persists(finding)).as(injected).isEqualTo(finding.kind() == Kind.HELD_BY_TWO);
+            assertThat(audit.repair(finding)).as(injected).isEqualTo(finding.kind() != Kind.DUPLICATE_BINDING);
+            assertThat(audit.persists(finding)).as(injected).isEqualTo(finding.kind() == Kind.DUPLICATE_BINDING);
         }
         Finding duplicate = audit.run().get(0);
         URI account = serve(settings, shards)
@@ -236,7 +238,7 @@ class MemberShardsIT {
         audit.unlockAllExcept(audit.run());
         assertThat(get(account)).contains(" is locked: ");
         // Where the one gives it up whom the account's shard names, it is the other one's, and nobody else's.
-        long owner = Objects.requireNonNull(shards.owner(duplicate.account())).memberOf();
+        long owner = Objects.requireNonNull(shards.owner(duplicate.account())).member();
         assertThat(bindings.unbind(owner, duplicate.account(), "gives-up").result())
                 .isEqualTo(Result.FREE);
         assertThat(bindings.bind(1, duplicate.account(), "third").result()).isEqualTo(Result.HELD);
@@ -257,13 +259,13 @@ class MemberShardsIT {
         Map<List<LedgerEntry>, String> ledgers = Map.of(
                 List.of(valid),
                 "",
-                List.of(ledgerEntry(0, true, 1, ANNA, "refused", 0)),
+                List.of(ledgerEntry(0, true, 1, ANNA, "rejected", 0)),
                 "0 bindings acknowledged",
                 List.of(ledgerEntry(0, true, 1, ANNA, "ok", 2)),
                 " 1 lost",
                 List.of(valid, ledgerEntry(10, false, 2, BERTA, "ok", 3)),
                 " 1 back",
-                List.of(ledgerEntry(0, true, 2, BERTA, "refused", 0)),
+                List.of(ledgerEntry(0, true, 2, BERTA, "rejected", 0)),
                 " 1 bound that were refused",
                 List.of(ledgerEntry(0, true, 2, BERTA, "ok", 9)),
                 " 1 members whose version went back",
@@ -337,7 +339,7 @@ class MemberShardsIT {
         await(
                 "the second one mends it",
                 () -> !primary.queryAsRoot(
-                                "SELECT COUNT(*) FROM member_0.finding WHERE kind='without-owner' AND mended")
+                                "SELECT COUNT(*) FROM member_0.finding WHERE kind='missing-owner' AND repaired")
                         .equals("0"));
         assertThat(bindings.memberOf(BERTA)).isEqualTo(1);
         assertThat(second.isAlive()).isTrue();

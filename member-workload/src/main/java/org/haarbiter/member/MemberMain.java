@@ -118,7 +118,7 @@ public final class MemberMain implements Runnable {
                     .filter(kind -> kind.label().equals(value))
                     .findFirst()
                     .orElseThrow(() -> new CommandLine.TypeConversionException(
-                            "'" + value + "' (must be two-members, without-owner, for-nobody or stale)"));
+                            "'" + value + "' (must be duplicate-binding, missing-owner, orphaned-owner or stale)"));
         }
     }
 
@@ -180,7 +180,7 @@ public final class MemberMain implements Runnable {
     public void run() {
         throw new ParameterException(
                 Objects.requireNonNull(spec).commandLine(),
-                "which command? (serve, feed, schema, load, verify, audit or repair)");
+                "which command? (serve, consume, schema, load, verify, audit or repair)");
     }
 
     private MemberSettings settings() {
@@ -208,7 +208,7 @@ public final class MemberMain implements Runnable {
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         MemberSettings settings = settings();
         if (settings.groups().isEmpty()) {
-            throw new SettingsException(config + ": groups: missing (only 'member feed' needs none)", null);
+            throw new SettingsException(config + ": groups: missing (only 'member consume' needs none)", null);
         }
         try (ShardStore shards = new ShardStore(
                         settings, Math.max(graceMillis, settings.access().graceMillis()));
@@ -224,7 +224,7 @@ public final class MemberMain implements Runnable {
     @Command(description = "Takes requests until it is told to end (docs/member.md has the calls).")
     int serve(
             @Option(
-                            names = "--audit-every",
+                            names = "--audit-interval",
                             paramLabel = "SECONDS",
                             defaultValue = "86400",
                             description =
@@ -232,7 +232,7 @@ public final class MemberMain implements Runnable {
                     int auditSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (auditSeconds < 1) {
-            throw usageError("--audit-every " + auditSeconds + " (must be 1 or more)");
+            throw usageError("--audit-interval " + auditSeconds + " (must be 1 or more)");
         }
         return withStores(0, (settings, shards, bindings, stores) -> {
             try (RocketMqTopic stream =
@@ -266,23 +266,23 @@ public final class MemberMain implements Runnable {
     @Command(
             description = "Brings each cache and search cluster what it lacks of the stream, until it is told to end."
                     + " Needs no shards: documents of others are fed the same way (docs/member.md).")
-    int feed(
+    int consume(
             @Option(
                             names = "--only",
-                            paramLabel = "COPY",
+                            paramLabel = "STORE",
                             split = ",",
                             description = "Such as cache-north or search-south (default: all in the settings).")
                     List<String> only,
             @Option(
-                            names = "--from-oldest",
+                            names = "--from-beginning",
                             description =
                                     "A cluster that was never fed begins with the oldest message that the brokers have. Without"
                                             + " shards it can't get what came before; load that in another way.")
-                    boolean fromOldest)
+                    boolean fromBeginning)
             throws DerivedStoreException, IOException, InterruptedException {
         if (streamMode == StreamMode.local) {
             throw usageError(
-                    "--stream local (feed reads a broker's stream; 'member serve --stream local' needs no feed)");
+                    "--stream local (consume reads a broker's stream; 'member serve --stream local' needs no consumer)");
         }
         MemberSettings settings = settings();
         MemberSettings.Stream streamSettings = settings.stores().stream();
@@ -302,7 +302,7 @@ public final class MemberMain implements Runnable {
             List<StreamConsumer> consumers = new ArrayList<>();
             StreamConsumer.GapHandler gapHandler = (storeName, firstRun) -> {
                 boolean needsBackfill =
-                        !firstRun || !fromOldest || !settings.groups().isEmpty();
+                        !firstRun || !fromBeginning || !settings.groups().isEmpty();
                 if (needsBackfill) {
                     backfill(settings, shards, storeName, firstRun);
                 }
@@ -313,7 +313,7 @@ public final class MemberMain implements Runnable {
                     consumers.add(StreamConsumer.start(name, stream, store, gapHandler, StreamConsumer.PAUSE));
                 }
             });
-            System.out.println("member: feeds "
+            System.out.println("member: consuming for "
                     + String.join(", ", selected.isEmpty() ? stores.all().keySet() : selected));
             awaitShutdown();
             consumers.forEach(StreamConsumer::close);
@@ -327,7 +327,7 @@ public final class MemberMain implements Runnable {
         if (settings.groups().isEmpty()) {
             throw new DerivedStoreException(
                     firstRun
-                            ? "the brokers have the first messages no more: load what they said in another way, then feed --from-oldest"
+                            ? "the brokers have the first messages no more: load what they said in another way, then consume --from-beginning"
                             : "restore a newer snapshot of the other cluster into it, with its checkpoints");
         }
         try {
@@ -426,12 +426,12 @@ public final class MemberMain implements Runnable {
             @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "Where it is written down.")
                     Path ledger,
             @Option(
-                            names = "--plant",
+                            names = "--corrupt",
                             paramLabel = "KIND",
                             converter = CorruptionKindConverter.class,
                             description =
-                                    "Make a damaged account afterwards, so that one sees 'audit' find it: two-members,"
-                                            + " without-owner, for-nobody or stale. Needs --config.")
+                                    "Make a damaged account afterwards, so that one sees 'audit' find it: duplicate-binding,"
+                                            + " missing-owner, orphaned-owner or stale. Needs --config.")
                     CorruptionInjector.@Nullable Kind corruption)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (reads < 0 || reads > 100) {
@@ -457,7 +457,7 @@ public final class MemberMain implements Runnable {
             if (corruption == CorruptionInjector.Kind.STALE
                     && settings.stores().caches().isEmpty()
                     && settings.stores().search() == null) {
-                throw usageError("--plant stale (needs 'caches' or 'search' in the settings)");
+                throw usageError("--corrupt stale (needs 'caches' or 'search' in the settings)");
             }
         }
         LoadGenerator.Summary summary =
@@ -466,7 +466,7 @@ public final class MemberMain implements Runnable {
         if (corruption != null) {
             int unused = withLongGrace((settings, shards, bindings, stores) -> {
                 System.err.println(
-                        "member: planted: " + new CorruptionInjector(settings, shards, stores).inject(corruption));
+                        "member: injected: " + new CorruptionInjector(settings, shards, stores).inject(corruption));
                 return 0;
             });
         }
@@ -562,7 +562,7 @@ public final class MemberMain implements Runnable {
                 (repaired ? fixed : unresolved).add(finding);
                 Bindings.Owner owner = repaired ? null : shards.owner(finding.account());
                 String otherOwner =
-                        owner == null || owner.memberOf() == finding.member() ? "" : " and member " + owner.memberOf();
+                        owner == null || owner.member() == finding.member() ? "" : " and member " + owner.member();
                 lines.add(finding.kind().label() + " " + finding.account() + ", member " + finding.member() + otherOwner
                         + (repaired ? ": mended" : repair ? ": locked until 'member repair'" : ""));
             }
@@ -588,33 +588,33 @@ public final class MemberMain implements Runnable {
             @Parameters(index = "1", paramLabel = "ACCOUNT", description = "As audit says it.") String name,
             @Option(names = "--keep", required = true, paramLabel = "MEMBER", description = "Whose it is from now on.")
                     long keptMember,
-            @Option(names = "--take-from", required = true, paramLabel = "MEMBER", description = "Who has it, too.")
-                    long takeFrom,
+            @Option(names = "--unbind-from", required = true, paramLabel = "MEMBER", description = "Who has it, too.")
+                    long unbindFrom,
             @Option(names = "--reason", required = true, description = "For the table 'finding'.") String reason)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         String problem = Account.validationError(platform, name);
-        if (problem != null || keptMember == takeFrom) {
+        if (problem != null || keptMember == unbindFrom) {
             throw usageError(
-                    problem == null ? "--keep and --take-from " + keptMember + " (must be two members)" : problem);
+                    problem == null ? "--keep and --unbind-from " + keptMember + " (must be two members)" : problem);
         }
         Account account = new Account(platform, name);
         return withLongGrace((settings, shards, bindings, stores) -> {
-            for (long member : List.of(keptMember, takeFrom)) {
+            for (long member : List.of(keptMember, unbindFrom)) {
                 if (shards.lookup(member, account).result() != Result.BOUND) {
                     throw usageError("member " + member + " hasn't " + account + " ('member audit' says who has)");
                 }
             }
             BindResponse unused =
-                    bindings.unbind(takeFrom, account, UUID.randomUUID().toString());
+                    bindings.unbind(unbindFrom, account, UUID.randomUUID().toString());
             if (!shards.restore(account, keptMember)) {
                 throw usageError(
                         account + " belongs to a third member, or is being bound ('member audit' says to whom)");
             }
             shards.unlock(account);
             shards.recordFinding(
-                    ConsistencyAudit.Kind.HELD_BY_TWO.label(),
+                    ConsistencyAudit.Kind.DUPLICATE_BINDING.label(),
                     account,
-                    takeFrom,
+                    unbindFrom,
                     true,
                     "member " + keptMember + " keeps it: " + reason);
             print(account, account + " is member " + keptMember + "'s alone: " + reason);

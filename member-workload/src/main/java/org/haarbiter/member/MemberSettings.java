@@ -235,10 +235,10 @@ public record MemberSettings(
         if (root.has("series")) {
             series(root.section("series"), buckets, groups);
         }
-        boolean feedsOnly = groups.isEmpty();
+        boolean consumerOnly = groups.isEmpty();
         int missing = buckets.indexOf(new Shard("", ""));
         root.check(
-                missing < 0 || feedsOnly,
+                missing < 0 || consumerOnly,
                 "groups",
                 "no group has bucket " + missing,
                 "each of 0-4095 must be in one group");
@@ -266,13 +266,13 @@ public record MemberSettings(
         SettingsSection limits = root.section("limits");
         SettingsSection audit = root.section("audit");
         return new MemberSettings(
-                feedsOnly ? UNUSED_ADDRESS : root.hostPort("listen"),
+                consumerOnly ? UNUSED_ADDRESS : root.hostPort("listen"),
                 root.strings("names", 0, 99, HOST, "host names").stream()
                         .map(name -> name.toLowerCase(Locale.ROOT))
                         .toList(),
                 new Access(
                         root.hostPorts("dns", 0, 9),
-                        feedsOnly ? new Credentials("?", "?") : credentials(root),
+                        consumerOnly ? new Credentials("?", "?") : credentials(root),
                         root.has("ca-file") ? root.path("ca-file") : null,
                         root.intAt("patience-millis", 2_000, 0, 60_000),
                         root.intAt("connections", 24, 2, 100)),

@@ -8,12 +8,12 @@ CREATE TABLE IF NOT EXISTS {schema}.member (
   KEY (updated_at)) COMMENT '{buckets}';
 -- Members that have changed, until the stream or a copy has heard of it.
 CREATE TABLE IF NOT EXISTS {schema}.outbox (
-  outlet VARCHAR(80) NOT NULL,
+  sink VARCHAR(80) NOT NULL,
   member_id BIGINT NOT NULL,
   version BIGINT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-  PRIMARY KEY (outlet, member_id),
-  KEY (outlet, at));
+  PRIMARY KEY (sink, member_id),
+  KEY (sink, at));
 -- The decision: what a member has, an account of a platform each.
 CREATE TABLE IF NOT EXISTS {schema}.binding (
   member_id BIGINT NOT NULL,
@@ -29,7 +29,7 @@ CREATE TABLE IF NOT EXISTS {schema}.attempt (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   KEY (at));
 -- What members gave up, until the accounts' shards have heard of it.
-CREATE TABLE IF NOT EXISTS {schema}.given_up (
+CREATE TABLE IF NOT EXISTS {schema}.pending_release (
   token VARCHAR(100) NOT NULL PRIMARY KEY,
   member_id BIGINT NOT NULL,
   platform VARCHAR(20) NOT NULL,
@@ -48,7 +48,7 @@ CREATE TABLE IF NOT EXISTS {schema}.owner (
   PRIMARY KEY (platform, account),
   KEY (settled, reserved_at));
 -- Members that have given an account up, for 30 days: an audit reports accounts that often change hands.
-CREATE TABLE IF NOT EXISTS {schema}.former (
+CREATE TABLE IF NOT EXISTS {schema}.former_member (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
   member_id BIGINT NOT NULL,
@@ -61,7 +61,7 @@ CREATE TABLE IF NOT EXISTS {schema}.finding (
   account VARCHAR(100) NOT NULL,
   member_id BIGINT NOT NULL,
   kind VARCHAR(20) NOT NULL,
-  mended BOOLEAN NOT NULL,
+  repaired BOOLEAN NOT NULL,
   reason MEDIUMTEXT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id, kind));

@@ -117,7 +117,7 @@ public final class MemberFleet implements AutoCloseable {
                         .flatMap(List::stream)
                         .toList()));
         this.service = newProcess("member", "serve");
-        this.consumer = newProcess("feed", "feed");
+        this.consumer = newProcess("consumer", "consume");
         try {
             start(progress);
         } catch (IOException | SQLException | InterruptedException | RuntimeException e) {

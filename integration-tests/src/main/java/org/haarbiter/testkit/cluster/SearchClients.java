@@ -29,7 +29,7 @@ public final class SearchClients implements AutoCloseable {
      */
     public SearchClients(String url, String caller, int rate) {
         this.caller = caller;
-        HttpRequest search = HttpRequest.newBuilder(URI.create(url + "/members?platform=p1&most=20"))
+        HttpRequest search = HttpRequest.newBuilder(URI.create(url + "/members?platform=p1&limit=20"))
                 .timeout(Duration.ofSeconds(5))
                 .header("Caller", caller)
                 .build();

@@ -62,8 +62,8 @@ public final class MemberServer implements AutoCloseable {
 
     private static final int MAX_RESULTS = 200;
     private static final Histogram REQUEST_SECONDS = Histogram.build(
-                    "member_request_seconds", "From a request's arrival to its answer.")
-            .labelNames("call", "status")
+                    "member_request_duration_seconds", "From a request's arrival to its answer.")
+            .labelNames("route", "status")
             .buckets(.001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5)
             .register();
     private static final String SHARD = "shard";
@@ -77,14 +77,14 @@ public final class MemberServer implements AutoCloseable {
             "DELETE members/5",
             METRICS);
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
-    private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&most=(\\d{1,3}))?");
+    private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
 
     /**
      * The answer to a caller.
      *
      * @param body JSON
-     * @param source where the data was read: {@code shard}, {@code cache}, {@code fromReplica} or {@code search}
+     * @param source where the data was read: {@code shard}, {@code cache}, {@code replica} or {@code search}
      */
     private record ApiResponse(int status, String body, String source) {}
 
@@ -413,7 +413,7 @@ public final class MemberServer implements AutoCloseable {
         Matcher matcher = QUERY.matcher(String.valueOf(query));
         if (!matcher.matches()) {
             throw new RejectedException(
-                    400, "?" + query + " (must be ?platform=PLATFORM, with &most=1 to " + MAX_RESULTS + ")");
+                    400, "?" + query + " (must be ?platform=PLATFORM, with &limit=1 to " + MAX_RESULTS + ")");
         }
         if (search == null) {
             throw new RejectedException(404, "there is no search here ('search' in the service's settings)");
@@ -421,7 +421,7 @@ public final class MemberServer implements AutoCloseable {
         String limit = matcher.group(2);
         int count = limit == null ? MAX_RESULTS : Integer.parseInt(limit);
         if (count < 1 || count > MAX_RESULTS) {
-            throw new RejectedException(400, "most=" + limit + " (must be 1 to " + MAX_RESULTS + ")");
+            throw new RejectedException(400, "limit=" + limit + " (must be 1 to " + MAX_RESULTS + ")");
         }
         return new ApiResponse(
                 200,

@@ -39,11 +39,11 @@ public final class Bindings {
         /** The token bound the account, which is still bound. */
         BOUND,
         /** The token is used up. */
-        OVER
+        USED
     }
 
     /** The member that has an account, or has reserved it. */
-    public record Owner(long memberOf, String token, boolean settled) {}
+    public record Owner(long member, String token, boolean settled) {}
 
     /**
      * The result of taking an account from a member.
@@ -105,13 +105,13 @@ public final class Bindings {
     /** Binds an account to a member. */
     public BindResponse bind(long member, Account account, String token) throws ShardException {
         Owner owner = steps.reserve(account, member, token);
-        if (owner.token().equals(token) && owner.memberOf() != member) {
+        if (owner.token().equals(token) && owner.member() != member) {
             // One key for two members: both would find it theirs.
             return new BindResponse(Result.VOID, 0);
         }
         if (!owner.token().equals(token)) {
             BindResponse current =
-                    owner.memberOf() == member ? steps.lookup(member, account) : new BindResponse(Result.HELD, 0);
+                    owner.member() == member ? steps.lookup(member, account) : new BindResponse(Result.HELD, 0);
             if (current.result() != Result.BOUND) {
                 return new BindResponse(Result.HELD, 0);
             }
@@ -154,9 +154,7 @@ public final class Bindings {
     /** The member that has an account; null if there is none. */
     public @Nullable Long memberOf(Account account) throws ShardException {
         Owner owner = steps.owner(account);
-        return owner != null && steps.lookup(owner.memberOf(), account).result() == Result.BOUND
-                ? owner.memberOf()
-                : null;
+        return owner != null && steps.lookup(owner.member(), account).result() == Result.BOUND ? owner.member() : null;
     }
 
     /** Ends any unfinished request for an account, as the member's shard decides. A request that is under way finds its token void. */
@@ -165,10 +163,10 @@ public final class Bindings {
         if (owner == null) {
             return;
         }
-        if (steps.resolveToken(owner.memberOf(), account, owner.token()) == TokenState.BOUND) {
-            steps.confirm(account, owner.memberOf(), owner.token());
+        if (steps.resolveToken(owner.member(), account, owner.token()) == TokenState.BOUND) {
+            steps.confirm(account, owner.member(), owner.token());
         } else {
-            steps.release(account, owner.memberOf(), owner.token());
+            steps.release(account, owner.member(), owner.token());
         }
     }
 }

@@ -16,16 +16,16 @@ public final class AnomalyReport {
     private static final int PAGE_SIZE = 1_000;
 
     /** The age at which a reservation is reported. Each instance of the service normally ends a reservation after some seconds. */
-    private static final int OLD_RESERVATION_SECONDS = 3_600;
+    private static final int STALE_RESERVATION_SECONDS = 3_600;
 
     /** The kinds of remarks. */
     public enum Kind {
         /** A member has more accounts than {@code audit.most-accounts}. */
-        MANY_ACCOUNTS,
+        TOO_MANY_ACCOUNTS,
         /** More members than {@code audit.most-former-members} have given an account up. */
-        CHANGES_HANDS,
+        FREQUENT_REBINDING,
         /** An account has been reserved for an hour, so that nobody can bind it. */
-        OLD_RESERVATION;
+        STALE_RESERVATION;
 
         /** The kind's name, as people read it. */
         public String label() {
@@ -62,16 +62,16 @@ public final class AnomalyReport {
             for (FormerMembers item : shards.formerMembers(
                     shard, settings.thresholds().maxFormerMembers(), ConsistencyAudit.MAX_FINDINGS)) {
                 anomalies.add(new Anomaly(
-                        Kind.CHANGES_HANDS,
+                        Kind.FREQUENT_REBINDING,
                         item.account(),
                         item.member(),
                         item.members() + " members have given up " + item.account() + " within "
                                 + ShardStore.FORMER_RETENTION_DAYS + " days"));
             }
             for (BindingRow item :
-                    shards.abandonedReservations(shard, OLD_RESERVATION_SECONDS, 0, ConsistencyAudit.MAX_FINDINGS)) {
+                    shards.abandonedReservations(shard, STALE_RESERVATION_SECONDS, 0, ConsistencyAudit.MAX_FINDINGS)) {
                 anomalies.add(new Anomaly(
-                        Kind.OLD_RESERVATION,
+                        Kind.STALE_RESERVATION,
                         item.account(),
                         item.member(),
                         item.account() + " has been reserved for member " + item.member()
@@ -102,7 +102,7 @@ public final class AnomalyReport {
                 member = binding.member();
                 if (accounts == maxAccounts + 1) {
                     anomalies.add(new Anomaly(
-                            Kind.MANY_ACCOUNTS,
+                            Kind.TOO_MANY_ACCOUNTS,
                             binding.account(),
                             member,
                             "member " + member + " has more than " + maxAccounts + " accounts"));

@@ -44,11 +44,11 @@ public final class ConsistencyAudit {
     /** The kinds of faults. */
     public enum Kind {
         /** The account's shard names another member as the owner: two members may believe that the account is theirs. */
-        HELD_BY_TWO,
+        DUPLICATE_BINDING,
         /** The account's shard knows no owner: the account could be given away. */
-        WITHOUT_OWNER,
+        MISSING_OWNER,
         /** The account is kept for a member who doesn't have it. */
-        FOR_NOBODY;
+        ORPHANED_OWNER;
 
         /** The kind's name, as people read it. */
         public String label() {
@@ -190,7 +190,7 @@ public final class ConsistencyAudit {
     private @Nullable Finding recheck(Finding finding) throws ShardException {
         Owner owner = shards.owner(finding.account());
         boolean bound = shards.lookup(finding.member(), finding.account()).result() == Result.BOUND;
-        return evaluate(finding.account(), finding.member(), bound, owner == null ? null : owner.memberOf());
+        return evaluate(finding.account(), finding.member(), bound, owner == null ? null : owner.member());
     }
 
     /**
@@ -205,7 +205,9 @@ public final class ConsistencyAudit {
             return null;
         }
         return new Finding(
-                owns ? Kind.FOR_NOBODY : owner == null ? Kind.WITHOUT_OWNER : Kind.HELD_BY_TWO, account, member);
+                owns ? Kind.ORPHANED_OWNER : owner == null ? Kind.MISSING_OWNER : Kind.DUPLICATE_BINDING,
+                account,
+                member);
     }
 
     private List<@Nullable Finding> checkOwners(Shard shard, List<BindingRow> bound) throws ShardException {
@@ -292,7 +294,7 @@ public final class ConsistencyAudit {
             return;
         }
         Set<Account> conflicting = findings.stream()
-                .filter(item -> item.kind() == Kind.HELD_BY_TWO)
+                .filter(item -> item.kind() == Kind.DUPLICATE_BINDING)
                 .map(Finding::account)
                 .collect(Collectors.toSet());
         for (Shard shard : settings.shards().shards()) {
@@ -305,7 +307,7 @@ public final class ConsistencyAudit {
     }
 
     private boolean fix(Finding finding) throws ShardException {
-        if (finding.kind() == Kind.FOR_NOBODY) {
+        if (finding.kind() == Kind.ORPHANED_OWNER) {
             bindings.settle(finding.account());
             return true;
         }

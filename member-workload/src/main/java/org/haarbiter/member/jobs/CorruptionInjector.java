@@ -18,11 +18,11 @@ public final class CorruptionInjector {
     /** The kinds of damage. */
     public enum Kind {
         /** An account gets a second member. */
-        TWO_MEMBERS,
+        DUPLICATE_BINDING,
         /** The account's shard forgets the account's owner. */
-        WITHOUT_OWNER,
+        MISSING_OWNER,
         /** An account is kept for a member who doesn't have it. */
-        FOR_NOBODY,
+        ORPHANED_OWNER,
         /** A member changes, and no copy hears of it. */
         STALE;
 
@@ -32,7 +32,7 @@ public final class CorruptionInjector {
         }
     }
 
-    private static final String PLATFORM = "planted";
+    private static final String PLATFORM = "injected";
 
     private final MemberSettings settings;
     private final ShardStore shards;
@@ -52,8 +52,8 @@ public final class CorruptionInjector {
      */
     public String inject(Kind kind) throws ShardException {
         Account account = new Account(PLATFORM, UUID.randomUUID().toString());
-        long member = createMember(kind == Kind.FOR_NOBODY ? List.of() : List.of(account));
-        if (kind != Kind.WITHOUT_OWNER) {
+        long member = createMember(kind == Kind.ORPHANED_OWNER ? List.of() : List.of(account));
+        if (kind != Kind.MISSING_OWNER) {
             shards.executeUnchecked(
                     settings.shards().ofAccount(account),
                     "INSERT INTO {}.owner (platform, account, member_id, token, settled) VALUES (?, ?, ?, ?, 1)",
@@ -63,10 +63,10 @@ public final class CorruptionInjector {
                     token(member));
         }
         return switch (kind) {
-            case TWO_MEMBERS ->
+            case DUPLICATE_BINDING ->
                 account + " of member " + member + " is member " + createMember(List.of(account)) + "'s, too";
-            case WITHOUT_OWNER -> "nobody knows that member " + member + " has " + account;
-            case FOR_NOBODY -> account + " is kept for member " + member + ", who never bound it";
+            case MISSING_OWNER -> "nobody knows that member " + member + " has " + account;
+            case ORPHANED_OWNER -> account + " is kept for member " + member + ", who never bound it";
             case STALE -> {
                 shards.executeUnchecked(
                         settings.shards().ofMember(member),

@@ -79,7 +79,7 @@ public final class OutboxRelay implements AutoCloseable {
     private final List<ChangeSink> immediateSinks = new ArrayList<>();
 
     private final ScheduledThreadPoolExecutor sweeper =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("upkeep", task));
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("outbox-sweeper", task));
 
     /** Members that have just changed. Members that don't fit in are found in the outbox. */
     private final ArrayBlockingQueue<Long> changedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
@@ -124,13 +124,13 @@ public final class OutboxRelay implements AutoCloseable {
     public void start() {
         for (int i = 0; i < PUBLISHER_THREADS && !immediateSinks.isEmpty(); i++) {
             publishers.add(Threads.daemon(
-                    "tells",
+                    "change-publisher",
                     () -> publish(
                             changedMembers,
                             documents -> immediateSinks.forEach(sink -> DerivedStores.offer(sink, documents)))));
         }
         if (!stores.caches().isEmpty()) {
-            publishers.add(Threads.daemon("fills", () -> publish(missedMembers, stores::fillLocal)));
+            publishers.add(Threads.daemon("cache-filler", () -> publish(missedMembers, stores::fillLocal)));
         }
         publishers.forEach(Thread::start);
         var unused = sweeper.scheduleWithFixedDelay(

@@ -29,11 +29,11 @@ import org.haarbiter.member.store.ShardStore;
  * @param lost acknowledged bindings that are missing, though nobody took them away
  * @param resurrected accounts that were taken from a member, who has them again
  * @param rejectedButBound accounts that a member has although the binding was refused
- * @param countVersionRegressions members whose version went back: between two answers, or in the shard against the acknowledged version
- * @param heldByTwo accounts that two members may believe to be theirs
+ * @param versionRegressions members whose version went back: between two answers, or in the shard against the acknowledged version
+ * @param duplicateBindings accounts that two members may believe to be theirs
  * @param unsettled accounts of which the two shards say different things
  * @param unknown requests whose result no client ever heard; if nothing is unsettled, they are done in full or not at all
- * @param countStale members that differ between the shards and a cache or a search cluster
+ * @param stale members that differ between the shards and a cache or a search cluster
  * @param longestGapMillis by group: the longest time without an acknowledged request that needs it, until the last one was due
  */
 public record LedgerChecker(
@@ -41,11 +41,11 @@ public record LedgerChecker(
         int lost,
         int resurrected,
         int rejectedButBound,
-        int countVersionRegressions,
-        int heldByTwo,
+        int versionRegressions,
+        int duplicateBindings,
         int unsettled,
         int unknown,
-        int countStale,
+        int stale,
         Map<String, Long> longestGapMillis) {
 
     private static final long POLL_NANOS = 1_000_000_000;
@@ -67,7 +67,7 @@ public record LedgerChecker(
             unknown += entry.outcome().equals(LedgerEntry.UNKNOWN) ? 1 : 0;
             if (!entry.bind()) {
                 unbound.add(entry.bindingKey());
-            } else if (!entry.outcome().equals(LedgerEntry.REFUSED)) {
+            } else if (!entry.outcome().equals(LedgerEntry.REJECTED)) {
                 bindCounts.merge(entry.bindingKey(), 1, Integer::sum);
             }
         }
@@ -94,8 +94,8 @@ public record LedgerChecker(
             findings = audit.run();
             stale = countStale(audit, deadline);
         }
-        int heldByTwo = (int) findings.stream()
-                .filter(finding -> finding.kind() == Kind.HELD_BY_TWO)
+        int duplicateBindings = (int) findings.stream()
+                .filter(finding -> finding.kind() == Kind.DUPLICATE_BINDING)
                 .count();
         return new LedgerChecker(
                 acknowledged,
@@ -103,8 +103,8 @@ public record LedgerChecker(
                 resurrected,
                 rejectedButBound,
                 versionRegressions,
-                heldByTwo,
-                findings.size() - heldByTwo,
+                duplicateBindings,
+                findings.size() - duplicateBindings,
                 unknown,
                 stale,
                 longestGaps(entries, map));
@@ -180,10 +180,10 @@ public record LedgerChecker(
                 && lost == 0
                 && resurrected == 0
                 && rejectedButBound == 0
-                && countVersionRegressions == 0
-                && heldByTwo == 0
+                && versionRegressions == 0
+                && duplicateBindings == 0
                 && unsettled == 0
-                && countStale == 0;
+                && stale == 0;
     }
 
     @Override
@@ -193,14 +193,14 @@ public record LedgerChecker(
                         acknowledged,
                         lost,
                         resurrected,
-                        heldByTwo,
+                        duplicateBindings,
                         unknown,
                         unsettled == 0 ? "all settled" : String.format("%,d accounts not settled", unsettled),
-                        countStale)
+                        stale)
                 + (rejectedButBound == 0 ? "" : String.format("; %,d bound that were refused", rejectedButBound))
-                + (countVersionRegressions == 0
+                + (versionRegressions == 0
                         ? ""
-                        : String.format("; %,d members whose version went back", countVersionRegressions))
+                        : String.format("; %,d members whose version went back", versionRegressions))
                 + longestGapMillis.entrySet().stream()
                         .max(Map.Entry.comparingByValue())
                         .map(gap -> String.format(

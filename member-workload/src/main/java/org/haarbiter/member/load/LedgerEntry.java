@@ -22,7 +22,7 @@ import org.haarbiter.member.core.Account;
  * @param dueMillis when the request was to leave, by the clock
  * @param respondedMillis when the request's last answer came; the same as {@code dueMillis} if none did
  * @param bind true if the request was to bind the account, false if it was to take it from the member
- * @param outcome {@code ok}, {@code refused}, {@code unknown} if the result was never learned, or {@code sent}
+ * @param outcome {@code ok}, {@code rejected}, {@code unknown} if the result was never learned, or {@code sent}
  * @param version the member's version in the answer; 0 if there was none
  */
 public record LedgerEntry(
@@ -38,13 +38,13 @@ public record LedgerEntry(
     /** The request was carried out. */
     static final String OK = "ok";
 
-    static final String REFUSED = "refused";
+    static final String REJECTED = "rejected";
     static final String UNKNOWN = "unknown";
 
     /** The request was sent. Another line may give its result; none does if the load was killed. */
     static final String SENT = "sent";
 
-    private static final Set<String> OUTCOMES = Set.of(OK, REFUSED, UNKNOWN, SENT);
+    private static final Set<String> OUTCOMES = Set.of(OK, REJECTED, UNKNOWN, SENT);
     private static final String EXPECTED_HINT = " (must be what 'member load' has written)";
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final ObjectReader READER = JSON.readerFor(LedgerEntry.class)

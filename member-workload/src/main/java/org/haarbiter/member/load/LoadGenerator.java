@@ -144,8 +144,7 @@ public final class LoadGenerator {
         }
     }
 
-    private record Call(
-            long dueNanos, boolean bind, long createMember, String platform, String account, String token) {}
+    private record Call(long dueNanos, boolean bind, long member, String platform, String account, String token) {}
 
     /** The service's URL; it ends with a slash. */
     private final String service;
@@ -161,7 +160,7 @@ public final class LoadGenerator {
             .executor(Executors.newFixedThreadPool(2, task -> Threads.daemon("client", task)))
             .build();
     private final ScheduledThreadPoolExecutor retryScheduler =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("again", task));
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("retry", task));
     private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT);
     private final Queue<LedgerEntry> entries = new ConcurrentLinkedQueue<>();
     private final Queue<Call> bound = new ConcurrentLinkedQueue<>();
@@ -234,7 +233,7 @@ public final class LoadGenerator {
                     ? new Call(
                             dueNanos,
                             false,
-                            toUnbind.createMember(),
+                            toUnbind.member(),
                             toUnbind.platform(),
                             toUnbind.account(),
                             toUnbind.token())
@@ -267,7 +266,7 @@ public final class LoadGenerator {
                 dueMillis,
                 respondedMillis,
                 call.bind(),
-                call.createMember(),
+                call.member(),
                 call.platform(),
                 call.account(),
                 call.token(),
@@ -314,7 +313,7 @@ public final class LoadGenerator {
         return new Summary(
                 acknowledged,
                 (int) ledgerEntries.stream()
-                        .filter(e -> e.outcome().equals(LedgerEntry.REFUSED))
+                        .filter(e -> e.outcome().equals(LedgerEntry.REJECTED))
                         .count(),
                 (int) ledgerEntries.stream()
                         .filter(e -> e.outcome().equals(LedgerEntry.UNKNOWN))
@@ -434,7 +433,7 @@ public final class LoadGenerator {
      */
     private void send(Call call, long pauseMillis) {
         HttpRequest.Builder request = request(
-                "members/" + call.createMember() + "/accounts/" + call.platform() + "/" + call.account(),
+                "members/" + call.member() + "/accounts/" + call.platform() + "/" + call.account(),
                 // A key is for one request: that which bound the account is used up.
                 call.token() + (call.bind() ? "" : "-off"));
         HttpRequest httpRequest =
@@ -447,14 +446,14 @@ public final class LoadGenerator {
                 complete(call, LedgerEntry.UNKNOWN, 0);
             } else if (status == OK) {
                 long version = version(response.body());
-                ackedVersions.merge(call.createMember(), version, Math::max);
+                ackedVersions.merge(call.member(), version, Math::max);
                 complete(call, LedgerEntry.OK, version);
             } else if (status == CONFLICT || status == NOT_FOUND) {
                 if (status == NOT_FOUND) {
                     // Each member was acknowledged before.
                     violations.incrementAndGet();
                 }
-                complete(call, LedgerEntry.REFUSED, 0);
+                complete(call, LedgerEntry.REJECTED, 0);
             } else if (System.nanoTime() > deadlineNanos) {
                 complete(call, LedgerEntry.UNKNOWN, 0);
             } else {

@@ -236,17 +236,17 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
     private final Set<Shard> verifiedShards = ConcurrentHashMap.newKeySet();
 
     private final ScheduledThreadPoolExecutor housekeeper =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("pools", task));
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("pool-housekeeper", task));
 
     /** The changes that nobody waits for. A change that doesn't fit in is found later, like the leftovers of dead requests. */
     private final ArrayBlockingQueue<DeferredWrite> deferred = new ArrayBlockingQueue<>(MAX_DEFERRED);
 
-    private final Thread writer = Threads.daemon("later", this::flushDeferred);
+    private final Thread writer = Threads.daemon("deferred-writer", this::flushDeferred);
     private final Semaphore outageWaiters = new Semaphore(MAX_OUTAGE_WAITERS);
     private final Semaphore probeSlots = new Semaphore(MAX_PROBED_GROUPS);
     private final Semaphore replicaReads = new Semaphore(MAX_REPLICA_READS);
     private final ScheduledThreadPoolExecutor evictor =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("leaves", task));
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("connection-evictor", task));
     private volatile boolean closing;
 
     /**
@@ -400,7 +400,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
             probeSlots.release();
             return;
         }
-        Threads.daemon("awaits-" + name, () -> {
+        Threads.daemon("probe-" + name, () -> {
                     try {
                         while (!closing && group.isUnresponsive() && !probe(name, group)) {
                             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PROBE_INTERVAL_MILLIS));
@@ -701,8 +701,8 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
             return true;
         }
         Owner owner = reserve(account, member, token);
-        if (owner.memberOf() != member || !owner.token().equals(token)) {
-            if (resolveToken(owner.memberOf(), account, owner.token()) == TokenState.BOUND) {
+        if (owner.member() != member || !owner.token().equals(token)) {
+            if (resolveToken(owner.member(), account, owner.token()) == TokenState.BOUND) {
                 return false;
             }
             // In one step: it mustn't be free in between.
@@ -717,7 +717,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                             token,
                             account.platform(),
                             account.name(),
-                            owner.memberOf(),
+                            owner.member(),
                             owner.token()));
             return restore(account, member);
         }
@@ -766,7 +766,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                 connection -> update(
                         connection,
                         first,
-                        "REPLACE INTO {}.finding (platform, account, member_id, kind, mended, reason) VALUES (?, ?, ?, ?, ?, ?)",
+                        "REPLACE INTO {}.finding (platform, account, member_id, kind, repaired, reason) VALUES (?, ?, ?, ?, ?, ?)",
                         account.platform(),
                         account.name(),
                         member,
@@ -810,7 +810,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
         return sinks.isEmpty()
                 ? statements
                 : statements.with(
-                        "REPLACE INTO {}.outbox (outlet, member_id, version) VALUES "
+                        "REPLACE INTO {}.outbox (sink, member_id, version) VALUES "
                                 + placeholders("(?, ?, " + version + ")", sinks.size()),
                         values.toArray());
     }
@@ -884,11 +884,12 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
             if (token == null) {
                 // An earlier call may have died before the account's shard heard of it.
                 return new UnbindResponse(
-                        new BindResponse(Result.FREE, version), token(connection, shard, "given_up", member, account));
+                        new BindResponse(Result.FREE, version),
+                        token(connection, shard, "pending_release", member, account));
             }
             Statements statements = new Statements()
                     .with(
-                            "INSERT INTO {}.given_up (token, member_id, platform, account) VALUES (?, ?, ?, ?)",
+                            "INSERT INTO {}.pending_release (token, member_id, platform, account) VALUES (?, ?, ?, ?)",
                             token,
                             member,
                             account.platform(),
@@ -906,11 +907,11 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
      */
     @Override
     public void markReleased(long member, Account account, String token) {
-        defer(settings.shards().ofMember(member), "DELETE FROM {}.given_up WHERE token=?", token);
+        defer(settings.shards().ofMember(member), "DELETE FROM {}.pending_release WHERE token=?", token);
         // Only for a report: where a failover loses this, nobody writes it again.
         defer(
                 settings.shards().ofAccount(account),
-                "REPLACE INTO {}.former (platform, account, member_id) VALUES (?, ?, ?)",
+                "REPLACE INTO {}.former_member (platform, account, member_id) VALUES (?, ?, ?)",
                 account.platform(),
                 account.name(),
                 member);
@@ -925,10 +926,10 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                 return TokenState.BOUND;
             }
             if (insert(connection, shard, "INSERT INTO {}.attempt (token, outcome) VALUES (?, " + VOID + ")", token)) {
-                return TokenState.OVER;
+                return TokenState.USED;
             }
             // Somebody has used it, perhaps this moment.
-            return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.OVER;
+            return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });
     }
 
@@ -1124,7 +1125,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                     shard,
                     "SELECT EXISTS(SELECT 1 FROM {}.outbox WHERE at < NOW(3) - INTERVAL ? SECOND)"
                             + " OR EXISTS(SELECT 1 FROM {}.owner WHERE settled=0 AND reserved_at < NOW(3) - INTERVAL ? SECOND)"
-                            + " OR EXISTS(SELECT 1 FROM {}.given_up WHERE at < NOW(3) - INTERVAL ? SECOND)"
+                            + " OR EXISTS(SELECT 1 FROM {}.pending_release WHERE at < NOW(3) - INTERVAL ? SECOND)"
                             + " OR EXISTS(SELECT 1 FROM {}.attempt WHERE at < NOW(3) - INTERVAL 1 DAY)",
                     seconds,
                     seconds,
@@ -1141,7 +1142,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                         connection,
                         shard,
                         row -> row.getString(1),
-                        "SELECT outlet FROM {}.outbox WHERE at < NOW(3) - INTERVAL ? SECOND GROUP BY outlet",
+                        "SELECT sink FROM {}.outbox WHERE at < NOW(3) - INTERVAL ? SECOND GROUP BY sink",
                         seconds));
     }
 
@@ -1149,7 +1150,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
     public List<MemberVersion> outbox(Shard shard, String sink, int seconds, int limit) throws ShardException {
         return versions(
                 shard,
-                "SELECT member_id, version FROM {}.outbox WHERE outlet=? AND at < NOW(3) - INTERVAL ? SECOND LIMIT ?",
+                "SELECT member_id, version FROM {}.outbox WHERE sink=? AND at < NOW(3) - INTERVAL ? SECOND LIMIT ?",
                 sink,
                 seconds,
                 limit);
@@ -1165,7 +1166,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                 connection -> update(
                         connection,
                         shard,
-                        "DELETE FROM {}.outbox WHERE outlet=? AND member_id IN (" + placeholders("?", members.size())
+                        "DELETE FROM {}.outbox WHERE sink=? AND member_id IN (" + placeholders("?", members.size())
                                 + ") AND (member_id, version) IN ("
                                 + placeholders("(?, ?)", members.size()) + ")",
                         values.toArray()));
@@ -1202,7 +1203,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                     connection -> update(
                             connection,
                             shard,
-                            "INSERT INTO {}.outbox (outlet, member_id, version) VALUES "
+                            "INSERT INTO {}.outbox (sink, member_id, version) VALUES "
                                     + placeholders("(?, ?, ?)", batch.size())
                                     + " ON DUPLICATE KEY UPDATE version=GREATEST(version, VALUES(version))",
                             values.toArray()));
@@ -1235,7 +1236,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
     public List<BindingRow> pendingReleases(Shard shard, int seconds, int offset, int limit) throws ShardException {
         return queryBindings(
                 shard,
-                "SELECT platform, account, member_id, token FROM {}.given_up WHERE at < NOW(3) - INTERVAL ? SECOND"
+                "SELECT platform, account, member_id, token FROM {}.pending_release WHERE at < NOW(3) - INTERVAL ? SECOND"
                         + " ORDER BY at LIMIT ?, ?",
                 seconds,
                 offset,
@@ -1321,7 +1322,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                     connection -> update(
                             connection,
                             shard,
-                            "DELETE FROM {}.former WHERE at < NOW(3) - INTERVAL ? DAY LIMIT ?",
+                            "DELETE FROM {}.former_member WHERE at < NOW(3) - INTERVAL ? DAY LIMIT ?",
                             FORMER_RETENTION_DAYS,
                             PAGE_SIZE));
         }
@@ -1336,7 +1337,7 @@ public final class ShardStore implements Bindings.Steps, AutoCloseable {
                         shard,
                         row -> new FormerMembers(
                                 new Account(row.getString(1), row.getString(2)), row.getInt(3), row.getLong(4)),
-                        "SELECT platform, account, COUNT(*), MAX(member_id) FROM {}.former WHERE at >= NOW(3) - INTERVAL ? DAY"
+                        "SELECT platform, account, COUNT(*), MAX(member_id) FROM {}.former_member WHERE at >= NOW(3) - INTERVAL ? DAY"
                                 + " GROUP BY platform, account HAVING COUNT(*) > ? LIMIT ?",
                         FORMER_RETENTION_DAYS,
                         members,

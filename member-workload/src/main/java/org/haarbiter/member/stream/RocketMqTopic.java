@@ -84,9 +84,9 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         producer.setInstanceName(instance);
         producer.setSendMsgTimeout(SEND_TIMEOUT_MILLIS);
         producer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
-        this.consumer = new DefaultMQPullConsumer("members-feed");
+        this.consumer = new DefaultMQPullConsumer("members-consumer");
         consumer.setNamesrvAddr(servers);
-        consumer.setInstanceName(instance + "-feed");
+        consumer.setInstanceName(instance + "-consumer");
         consumer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
         execute("start", () -> {
             producer.start();
@@ -196,7 +196,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         long millis = System.currentTimeMillis();
         if (partitions.isEmpty() || now - partitionsRefreshedNanos > PARTITION_REFRESH_NANOS) {
             Map<String, MessageQueue> queues = new TreeMap<>();
-            for (MessageQueue queue : execute("look", () -> consumer.fetchSubscribeMessageQueues(topic))) {
+            for (MessageQueue queue : execute("fetch queues", () -> consumer.fetchSubscribeMessageQueues(topic))) {
                 queues.put(topic + "-" + queue.getBrokerName() + "-" + queue.getQueueId(), queue);
             }
             partitions = queues;
@@ -204,7 +204,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         }
         Map<String, Long> offsets = new TreeMap<>();
         for (Map.Entry<String, MessageQueue> partition : partitions.entrySet()) {
-            offsets.put(partition.getKey(), execute("look", () -> consumer.maxOffset(partition.getValue())));
+            offsets.put(partition.getKey(), execute("get end offset", () -> consumer.maxOffset(partition.getValue())));
         }
         cachedOffsets = new EndOffsets(offsets, millis);
         offsetsRefreshedNanos = now;
@@ -221,12 +221,12 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
 
     @Override
     public long endOffset(String partition) throws DerivedStoreException {
-        return execute("look", () -> consumer.maxOffset(queue(partition)));
+        return execute("get end offset", () -> consumer.maxOffset(queue(partition)));
     }
 
     @Override
     public long startOffset(String partition) throws DerivedStoreException {
-        return execute("look", () -> consumer.minOffset(queue(partition)));
+        return execute("get start offset", () -> consumer.minOffset(queue(partition)));
     }
 
     @Override

@@ -81,7 +81,7 @@ public final class StreamConsumer implements AutoCloseable {
         this.topic = topic;
         this.store = store;
         this.gapHandler = gapHandler;
-        this.thread = Threads.daemon("feeds-" + name, this::run);
+        this.thread = Threads.daemon("consumer-" + name, this::run);
     }
 
     private void run() {

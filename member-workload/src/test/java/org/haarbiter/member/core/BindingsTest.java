@@ -127,8 +127,8 @@ class BindingsTest {
         public void confirm(Account account, long member, String token) {
             Object unused = next(() -> {
                 Owner owner = shards.owner();
-                if (owner != null && owner.memberOf() == member && owner.token().equals(token)) {
-                    shards = shards.with(new Owner(owner.memberOf(), token, true));
+                if (owner != null && owner.member() == member && owner.token().equals(token)) {
+                    shards = shards.with(new Owner(owner.member(), token, true));
                 }
                 return "owned";
             });
@@ -138,7 +138,7 @@ class BindingsTest {
         public void release(Account account, long member, String token) {
             Object unused = next(() -> {
                 Owner owner = shards.owner();
-                if (owner != null && owner.memberOf() == member && owner.token().equals(token)) {
+                if (owner != null && owner.member() == member && owner.token().equals(token)) {
                     shards = shards.with(null);
                 }
                 return "released";
@@ -168,12 +168,12 @@ class BindingsTest {
                 String token = shards.bound().get(member);
                 boolean first = !shards.tokens().containsKey(tokenKey(member, key));
                 if (first) {
-                    shards = shards.with(shards.bound(), tokenKey(member, key), TokenState.OVER);
+                    shards = shards.with(shards.bound(), tokenKey(member, key), TokenState.USED);
                 }
                 if (first && token != null) {
                     TreeMap<Long, String> bound = new TreeMap<>(shards.bound());
                     bound.remove(member);
-                    shards = shards.with(Map.copyOf(bound), tokenKey(member, token), TokenState.OVER)
+                    shards = shards.with(Map.copyOf(bound), tokenKey(member, token), TokenState.USED)
                             .pendingReleases(tokenKey(member, token), member);
                 }
                 return new UnbindResponse(
@@ -198,9 +198,9 @@ class BindingsTest {
         public TokenState resolveToken(long member, Account account, String token) {
             return (TokenState) next(() -> {
                 if (!shards.tokens().containsKey(tokenKey(member, token))) {
-                    shards = shards.with(shards.bound(), tokenKey(member, token), TokenState.OVER);
+                    shards = shards.with(shards.bound(), tokenKey(member, token), TokenState.USED);
                 }
-                return shards.tokens().getOrDefault(tokenKey(member, token), TokenState.OVER);
+                return shards.tokens().getOrDefault(tokenKey(member, token), TokenState.USED);
             });
         }
 
@@ -273,7 +273,7 @@ class BindingsTest {
             assertThat(
                             finalState.owner() == null
                                     ? Set.of()
-                                    : Set.of(finalState.owner().memberOf()))
+                                    : Set.of(finalState.owner().member()))
                     .as("its owner and its binding, once all have died, %s", state)
                     .isEqualTo(finalState.bound().keySet());
             for (int i = 0; i < requests.size(); i++) {
