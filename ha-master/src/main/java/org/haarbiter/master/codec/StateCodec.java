@@ -3,6 +3,7 @@ package org.haarbiter.master.codec;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
@@ -42,6 +43,8 @@ public final class StateCodec {
                 .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
                 .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
                 .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
+                // Only record components are state; a predicate such as isEligible() is derived.
+                .disable(MapperFeature.AUTO_DETECT_IS_GETTERS)
                 .addMixIn(LogEntry.class, KindMixin.class)
                 .addMixIn(Phase.class, KindMixin.class)
                 .build();
