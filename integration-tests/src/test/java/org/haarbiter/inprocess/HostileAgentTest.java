@@ -10,14 +10,14 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.protocol.ClusterNodeMessage;
-import org.haarbiter.common.protocol.EndpointMessage;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.HeartbeatMessage;
+import org.haarbiter.common.protocol.HostPortMessage;
 import org.haarbiter.common.protocol.LinkFrame;
+import org.haarbiter.common.protocol.MemberReportMessage;
 import org.haarbiter.common.protocol.NodeAddressMessage;
 import org.haarbiter.common.protocol.PositionKindMessage;
-import org.haarbiter.common.protocol.SightingMessage;
-import org.haarbiter.common.protocol.StateMessage;
+import org.haarbiter.common.protocol.ServerStateMessage;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -67,20 +67,20 @@ class HostileAgentTest {
         send(port, report().setReceived(" ".repeat(190_000)).setApplied(" ".repeat(190_000)), BURST_SIZE);
     }
 
-    private static SightingMessage.Builder report() {
-        return SightingMessage.newBuilder()
+    private static MemberReportMessage.Builder report() {
+        return MemberReportMessage.newBuilder()
                 .setGroup(MemoryArbiter.GROUP)
                 .setMember("thief")
                 .setEngine("memory")
                 .setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
-                .setAddress(EndpointMessage.newBuilder().setHost("127.0.0.1").setPort(3_306))
-                .setState(StateMessage.STATE_RUNNING)
+                .setAddress(HostPortMessage.newBuilder().setHost("127.0.0.1").setPort(3_306))
+                .setState(ServerStateMessage.STATE_RUNNING)
                 .setReceiving(true)
                 .setApplying(true)
                 .setPriority(1);
     }
 
-    private static SightingMessage.Builder oversizedReport() {
+    private static MemberReportMessage.Builder oversizedReport() {
         ClusterNodeMessage.Builder node = ClusterNodeMessage.newBuilder().setName("n");
         for (int i = 0; i < 300_000; i++) {
             node.addNodes(NodeAddressMessage.getDefaultInstance());
@@ -88,7 +88,7 @@ class HostileAgentTest {
         return report().setNode(node);
     }
 
-    private static void send(HostPort port, SightingMessage.Builder report, int times) {
+    private static void send(HostPort port, MemberReportMessage.Builder report, int times) {
         try (Socket socket = new Socket(port.host(), port.port())) {
             for (int i = 1; i <= times; i++) {
                 LinkFrame.newBuilder()
@@ -96,7 +96,7 @@ class HostileAgentTest {
                         .setHeartbeat(HeartbeatMessage.newBuilder()
                                 .setSession(7)
                                 .setSequence(i)
-                                .setSighting(report))
+                                .setReport(report))
                         .build()
                         .writeDelimitedTo(socket.getOutputStream());
             }

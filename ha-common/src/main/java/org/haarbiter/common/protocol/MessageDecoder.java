@@ -60,15 +60,15 @@ public final class MessageDecoder {
      * @throws WireException naming the first field that isn't as it must be
      */
     public Heartbeat heartbeat(HeartbeatMessage message) throws WireException {
-        if (!message.hasSighting()) {
-            throw new WireException("heartbeat.sighting", "missing", "given");
+        if (!message.hasReport()) {
+            throw new WireException("heartbeat.report", "missing", "given");
         }
         ranges = 0;
         Heartbeat full = new Heartbeat(
                 message.getSession(),
                 nonNegative("heartbeat.sequence", message.getSequence()),
-                nonNegative("heartbeat.look_answered", message.getLookAnswered()),
-                report(message.getSighting()));
+                nonNegative("heartbeat.probed_after_sequence", message.getProbedAfterSequence()),
+                report(message.getReport()));
         base = full;
         return full;
     }
@@ -79,26 +79,30 @@ public final class MessageDecoder {
      * @return null if its basis isn't the whole heartbeat that was read last
      * @throws WireException naming the field that is out of range
      */
-    public @Nullable Heartbeat heartbeat(BriefMessage message) throws WireException {
+    public @Nullable Heartbeat heartbeat(DeltaHeartbeatMessage message) throws WireException {
         Heartbeat full = base;
-        if (full == null || full.sequence() != message.getBasis()) {
+        if (full == null || full.sequence() != message.getBaseSequence()) {
             return null;
         }
         ranges = 0;
         PositionKind kind = full.report().positionKind();
-        String received = position("brief.received", kind, message.getReceived());
+        String received = position("delta_heartbeat.received", kind, message.getReceived());
         return new Heartbeat(
                 full.session(),
-                nonNegative("brief.sequence", message.getSequence()),
-                nonNegative("brief.look_answered", message.getLookAnswered()),
+                nonNegative("delta_heartbeat.sequence", message.getSequence()),
+                nonNegative("delta_heartbeat.probed_after_sequence", message.getProbedAfterSequence()),
                 full.report()
                         .withProgress(
                                 received,
-                                message.hasApplied() ? position("brief.applied", kind, message.getApplied()) : received,
-                                nonNegativeOrUnknown("brief.lag_millis", message.getLagMillis()),
-                                nonNegativeOrUnknown("brief.source_heard_millis", message.getSourceHeardMillis()),
-                                nonNegativeOrUnknown("brief.waiting_millis", message.getWaitingMillis()),
-                                nonNegativeOrUnknown("brief.asked_millis", message.getAskedMillis())));
+                                message.hasApplied()
+                                        ? position("delta_heartbeat.applied", kind, message.getApplied())
+                                        : received,
+                                nonNegativeOrUnknown("delta_heartbeat.lag_millis", message.getLagMillis()),
+                                nonNegativeOrUnknown(
+                                        "delta_heartbeat.source_last_seen_millis", message.getSourceLastSeenMillis()),
+                                nonNegativeOrUnknown("delta_heartbeat.waiting_millis", message.getWaitingMillis()),
+                                nonNegativeOrUnknown(
+                                        "delta_heartbeat.last_request_millis", message.getLastRequestMillis())));
     }
 
     /** How many ranges the positions of the last heartbeat had. */
@@ -111,12 +115,12 @@ public final class MessageDecoder {
      *
      * @throws WireException naming the first field that isn't as it must be
      */
-    public static HeartbeatResponse response(AnswerMessage message) throws WireException {
+    public static HeartbeatResponse response(HeartbeatResponseMessage message) throws WireException {
         if (!message.hasGoal()) {
-            throw new WireException("answer.goal", "missing", "given");
+            throw new WireException("response.goal", "missing", "given");
         }
         return new HeartbeatResponse(
-                message.getSession(), nonNegative("answer.sequence", message.getSequence()), goal(message.getGoal()));
+                message.getSession(), nonNegative("response.sequence", message.getSequence()), goal(message.getGoal()));
     }
 
     /**
@@ -125,69 +129,69 @@ public final class MessageDecoder {
      * @param base the whole answer before it; null if there was none, or a frame was dropped since
      * @throws WireException without a basis, or naming the field that is out of range
      */
-    public static HeartbeatResponse response(BriefAnswerMessage message, @Nullable HeartbeatResponse base)
+    public static HeartbeatResponse response(DeltaResponseMessage message, @Nullable HeartbeatResponse base)
             throws WireException {
         if (base == null) {
             throw new WireException("frame", "a brief answer", "a whole one first");
         }
         return new HeartbeatResponse(
                 base.session(),
-                nonNegative("brief_answer.sequence", message.getSequence()),
+                nonNegative("delta_response.sequence", message.getSequence()),
                 base.goal()
                         .withPrimaryPosition(bounded(
-                                "brief_answer.primary_position",
+                                "delta_response.primary_position",
                                 message.getPrimaryPosition(),
                                 WireLimits.MAX_POSITION)));
     }
 
-    private MemberReport report(SightingMessage message) throws WireException {
+    private MemberReport report(MemberReportMessage message) throws WireException {
         PositionKind kind = kind(message.getPositionKindValue(), message.getPositionKind());
         MemberReport.Identity identity = new MemberReport.Identity(
-                name("sighting.group", message.getGroup()),
-                name("sighting.member", message.getMember()),
-                bounded("sighting.site", message.getSite(), WireLimits.MAX_NAME),
-                bounded("sighting.engine", message.getEngine(), WireLimits.MAX_NAME),
+                name("report.group", message.getGroup()),
+                name("report.member", message.getMember()),
+                bounded("report.site", message.getSite(), WireLimits.MAX_NAME),
+                bounded("report.engine", message.getEngine(), WireLimits.MAX_NAME),
                 kind,
-                hostPort("sighting.address", message.hasAddress(), message.getAddress()));
+                hostPort("report.address", message.hasAddress(), message.getAddress()));
         return new MemberReport(
                 identity,
                 new ServerStatus(
                         state(message.getStateValue(), message.getState()),
-                        bounded("sighting.detail", message.getDetail(), WireLimits.MAX_TEXT),
-                        bounded("sighting.instance", message.getInstance(), WireLimits.MAX_NAME),
-                        bounded("sighting.server_id", message.getServerId(), WireLimits.MAX_NAME),
-                        bounded("sighting.version", message.getVersion(), WireLimits.MAX_NAME),
+                        bounded("report.detail", message.getDetail(), WireLimits.MAX_TEXT),
+                        bounded("report.instance", message.getInstance(), WireLimits.MAX_NAME),
+                        bounded("report.server_id", message.getServerId(), WireLimits.MAX_NAME),
+                        bounded("report.version", message.getVersion(), WireLimits.MAX_NAME),
                         message.getWritable()),
                 new ReplicationStatus(
-                        message.hasSource() ? hostPort("sighting.source", true, message.getSource()) : null,
+                        message.hasSource() ? hostPort("report.source", true, message.getSource()) : null,
                         message.getReceiving(),
                         message.getApplying(),
-                        position("sighting.received", kind, message.getReceived()),
-                        position("sighting.applied", kind, message.getApplied()),
-                        nonNegativeOrUnknown("sighting.lag_millis", message.getLagMillis()),
-                        nonNegativeOrUnknown("sighting.source_heard_millis", message.getSourceHeardMillis())),
+                        position("report.received", kind, message.getReceived()),
+                        position("report.applied", kind, message.getApplied()),
+                        nonNegativeOrUnknown("report.lag_millis", message.getLagMillis()),
+                        nonNegativeOrUnknown("report.source_last_seen_millis", message.getSourceLastSeenMillis())),
                 new MemberReport.Epochs(
-                        nonNegative("sighting.accepted_term", message.getAcceptedTerm()),
-                        nonNegative("sighting.accepted_epoch", message.getAcceptedEpoch()),
-                        nonNegative("sighting.sealed_epoch", message.getSealedEpoch()),
-                        nonNegative("sighting.fenced_epoch", message.getFencedEpoch()),
-                        nonNegative("sighting.open_epoch", message.getOpenEpoch())),
+                        nonNegative("report.accepted_term", message.getAcceptedTerm()),
+                        nonNegative("report.accepted_epoch", message.getAcceptedEpoch()),
+                        nonNegative("report.sealed_epoch", message.getSealedEpoch()),
+                        nonNegative("report.fenced_epoch", message.getFencedEpoch()),
+                        nonNegative("report.writable_epoch", message.getWritableEpoch())),
                 new AckStatus(
-                        (int) nonNegativeOrUnknown("sighting.acknowledgers", message.getAcknowledgers()),
-                        (int) nonNegative("sighting.acknowledgers_required", message.getAcknowledgersRequired()),
-                        nonNegativeOrUnknown("sighting.waiting_millis", message.getWaitingMillis()),
+                        (int) nonNegativeOrUnknown("report.sync_replicas", message.getSyncReplicas()),
+                        (int) nonNegative("report.required_acks", message.getRequiredAcks()),
+                        nonNegativeOrUnknown("report.waiting_millis", message.getWaitingMillis()),
                         message.hasReplicas() ? replicas(message.getReplicas()) : ReplicaConnections.UNKNOWN),
                 new MemberReport.DataStatus(
                         message.getHistoryComplete(),
                         message.getRebuilding(),
-                        bounded("sighting.surplus", message.getSurplus(), WireLimits.MAX_TEXT),
+                        bounded("report.errant_transactions", message.getErrantTransactions(), WireLimits.MAX_TEXT),
                         message.getUnconfirmedStart()),
-                (int) nonNegative("sighting.priority", message.getPriority()),
-                peerLeaseStatus(message.getPeering()),
-                watchdog(message.getGuard()),
+                (int) nonNegative("report.priority", message.getPriority()),
+                peerLeaseStatus(message.getPeerLeaseStatus()),
+                watchdog(message.getWatchdog()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
-                identity.attributeProblems(problems("sighting.problems", message.getProblemsList())),
-                eligibility(identity, message.getFitness()));
+                identity.attributeProblems(problems("report.problems", message.getProblemsList())),
+                eligibility(identity, message.getEligibility()));
     }
 
     /**
@@ -223,36 +227,41 @@ public final class MessageDecoder {
         };
     }
 
-    private Eligibility eligibility(MemberReport.Identity identity, FitnessMessage message) throws WireException {
-        checkPeerCount("sighting.fitness.unreached", message.getUnreachedCount());
+    private Eligibility eligibility(MemberReport.Identity identity, EligibilityMessage message) throws WireException {
+        checkPeerCount("report.eligibility.connectivity_failures", message.getConnectivityFailuresCount());
         TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
-        for (UnreachedMessage entry : message.getUnreachedList()) {
+        for (ConnectivityFailureMessage entry : message.getConnectivityFailuresList()) {
             connectivityFailures.put(
-                    name("sighting.fitness.unreached.member", entry.getMember()),
+                    name("report.eligibility.connectivity_failures.member", entry.getMember()),
                     new ConnectivityFailure(
-                            bounded("sighting.fitness.unreached.reason", entry.getReason(), WireLimits.MAX_TEXT),
-                            entry.getRefused()));
+                            bounded(
+                                    "report.eligibility.connectivity_failures.reason",
+                                    entry.getReason(),
+                                    WireLimits.MAX_TEXT),
+                            entry.getRejected()));
         }
         return new Eligibility(
-                identity.attributeProblems(problems("sighting.fitness.obstacles", message.getObstaclesList())),
+                identity.attributeProblems(problems("report.eligibility.blockers", message.getBlockersList())),
                 connectivityFailures,
-                position("sighting.fitness.purged", identity.positionKind(), message.getPurged()),
-                nonNegative("sighting.fitness.lost_millis_and_one", message.getLostMillisAndOne()) - 1,
+                position("report.eligibility.purged", identity.positionKind(), message.getPurged()),
+                nonNegative("report.eligibility.lost_millis_plus_one", message.getLostMillisPlusOne()) - 1,
                 message.getEmpty(),
-                message.getRefusesReaders(),
-                message.hasSetup() ? config(message.getSetup()) : ConfigSnapshot.UNKNOWN,
+                message.getRejectsReads(),
+                message.hasConfig() ? config(message.getConfig()) : ConfigSnapshot.UNKNOWN,
                 new PriorPosition(
                         position(
-                                "sighting.fitness.prior_position", identity.positionKind(), message.getPriorPosition()),
-                        nonNegative("sighting.fitness.prior_slack", message.getPriorSlack()),
+                                "report.eligibility.prior_position",
+                                identity.positionKind(),
+                                message.getPriorPosition()),
+                        nonNegative("report.eligibility.prior_slack", message.getPriorSlack()),
                         message.getPriorRolledBack()));
     }
 
-    private static ConfigSnapshot config(SetupMessage message) throws WireException {
+    private static ConfigSnapshot config(ConfigSnapshotMessage message) throws WireException {
         return new ConfigSnapshot(
-                bounded("sighting.fitness.setup.kind", message.getKind(), WireLimits.MAX_NAME),
-                texts("sighting.fitness.setup.accounts", message.getAccountsList()),
-                texts("sighting.fitness.setup.settings", message.getSettingsList()));
+                bounded("report.eligibility.config.kind", message.getKind(), WireLimits.MAX_NAME),
+                texts("report.eligibility.config.accounts", message.getAccountsList()),
+                texts("report.eligibility.config.settings", message.getSettingsList()));
     }
 
     private static TreeMap<String, String> texts(String field, List<NamedTextMessage> texts) throws WireException {
@@ -270,43 +279,43 @@ public final class MessageDecoder {
 
     private static ClusterNode node(PositionKind kind, ClusterNodeMessage message) throws WireException {
         if (!kind.streamed()) {
-            throw new WireException("sighting.node", "given", "missing: the member is one server");
+            throw new WireException("report.node", "given", "missing: the member is one server");
         }
         if (message.getNodesCount() > WireLimits.MAX_NODES) {
             throw new WireException(
-                    "sighting.node.nodes", message.getNodesCount() + " nodes", "at most " + WireLimits.MAX_NODES);
+                    "report.node.nodes", message.getNodesCount() + " nodes", "at most " + WireLimits.MAX_NODES);
         }
         TreeMap<String, HostPort> nodes = new TreeMap<>();
         for (NodeAddressMessage node : message.getNodesList()) {
             nodes.put(
-                    name("sighting.node.nodes.name", node.getName()),
-                    hostPort("sighting.node.nodes.address", node.hasAddress(), node.getAddress()));
+                    name("report.node.nodes.name", node.getName()),
+                    hostPort("report.node.nodes.address", node.hasAddress(), node.getAddress()));
         }
         return new ClusterNode(
-                name("sighting.node.name", message.getName()),
-                nonNegative("sighting.node.term", message.getTerm()),
-                bounded("sighting.node.cluster", message.getCluster(), WireLimits.MAX_NAME),
+                name("report.node.name", message.getName()),
+                nonNegative("report.node.term", message.getTerm()),
+                bounded("report.node.cluster", message.getCluster(), WireLimits.MAX_NAME),
                 nodes,
-                messages("sighting.node.figures", message.getFiguresList()));
+                messages("report.node.stats", message.getStatsList()));
     }
 
     private static Goal goal(GoalMessage message) throws WireException {
-        checkPeerCount("goal.others", message.getOthersCount());
+        checkPeerCount("goal.other_members", message.getOtherMembersCount());
         TreeMap<String, HostPort> otherMembers = new TreeMap<>();
-        for (NodeAddressMessage other : message.getOthersList()) {
+        for (NodeAddressMessage other : message.getOtherMembersList()) {
             otherMembers.put(
-                    name("goal.others.name", other.getName()),
-                    hostPort("goal.others.address", other.hasAddress(), other.getAddress()));
+                    name("goal.other_members.name", other.getName()),
+                    hostPort("goal.other_members.address", other.hasAddress(), other.getAddress()));
         }
         return new Goal(
                 nonNegative("goal.term", message.getTerm()),
                 nonNegative("goal.epoch", message.getEpoch()),
                 role(message.getRoleValue(), message.getRole()),
                 message.hasSource() ? hostPort("goal.source", true, message.getSource()) : null,
-                bounded("goal.up_to", message.getUpTo(), WireLimits.MAX_POSITION),
+                bounded("goal.target_position", message.getTargetPosition(), WireLimits.MAX_POSITION),
                 nonNegative("goal.lease_millis", message.getLeaseMillis()),
-                (int) nonNegative("goal.acknowledgers", message.getAcknowledgers()),
-                message.getAcknowledges(),
+                (int) nonNegative("goal.required_acks", message.getRequiredAcks()),
+                message.getSendsAcks(),
                 bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
                 peers(message.getPeers()),
                 bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
@@ -319,18 +328,18 @@ public final class MessageDecoder {
      *
      * @throws WireException naming the first field that isn't as it must be
      */
-    public static PeerLeaseRequest request(PeerRequestMessage message) throws WireException {
-        long lease = nonNegative("peer_request.lease_millis", message.getLeaseMillis());
+    public static PeerLeaseRequest request(PeerLeaseRequestMessage message) throws WireException {
+        long lease = nonNegative("peer_lease_request.lease_millis", message.getLeaseMillis());
         if (lease > WireLimits.MAX_LEASE_MILLIS) {
-            throw new WireException("peer_request.lease_millis", lease, "at most " + WireLimits.MAX_LEASE_MILLIS);
+            throw new WireException("peer_lease_request.lease_millis", lease, "at most " + WireLimits.MAX_LEASE_MILLIS);
         }
         return new PeerLeaseRequest(
-                name("peer_request.group", message.getGroup()),
-                name("peer_request.member", message.getMember()),
+                name("peer_lease_request.group", message.getGroup()),
+                name("peer_lease_request.member", message.getMember()),
                 message.getSession(),
-                nonNegative("peer_request.round", message.getRound()),
-                nonNegative("peer_request.epoch", message.getEpoch()),
-                message.getOpen(),
+                nonNegative("peer_lease_request.round", message.getRound()),
+                nonNegative("peer_lease_request.epoch", message.getEpoch()),
+                message.getWritable(),
                 lease);
     }
 
@@ -339,29 +348,29 @@ public final class MessageDecoder {
      *
      * @throws WireException naming the first field that isn't as it must be
      */
-    public static PeerLeaseResponse response(PeerAnswerMessage message) throws WireException {
+    public static PeerLeaseResponse response(PeerLeaseResponseMessage message) throws WireException {
         return new PeerLeaseResponse(
-                name("peer_answer.member", message.getMember()),
+                name("peer_lease_response.member", message.getMember()),
                 message.getSession(),
-                nonNegative("peer_answer.round", message.getRound()),
-                nonNegative("peer_answer.epoch", message.getEpoch()),
+                nonNegative("peer_lease_response.round", message.getRound()),
+                nonNegative("peer_lease_response.epoch", message.getEpoch()),
                 message.getGranted(),
-                bounded("peer_answer.reason", message.getReason(), WireLimits.MAX_TEXT));
+                bounded("peer_lease_response.reason", message.getReason(), WireLimits.MAX_TEXT));
     }
 
-    private static PeerLeaseStatus peerLeaseStatus(PeeringMessage message) throws WireException {
-        List<String> list = message.getListList();
-        checkPeerCount("sighting.peering.list", list.size());
+    private static PeerLeaseStatus peerLeaseStatus(PeerLeaseStatusMessage message) throws WireException {
+        List<String> list = message.getPeerNamesList();
+        checkPeerCount("report.peer_lease_status.peer_names", list.size());
         for (String member : list) {
-            name("sighting.peering.list", member);
+            name("report.peer_lease_status.peer_names", member);
         }
         return new PeerLeaseStatus(
-                message.hasAgent() ? hostPort("sighting.peering.agent", true, message.getAgent()) : null,
+                message.hasAgent() ? hostPort("report.peer_lease_status.agent", true, message.getAgent()) : null,
                 list,
-                nonNegative("sighting.peering.remembered_epoch", message.getRememberedEpoch()),
-                message.getPromised(),
-                nonNegativeOrUnknown("sighting.peering.asked_millis", message.getAskedMillis()),
-                stamp("sighting.peering.stamp", message.getStamp()));
+                nonNegative("report.peer_lease_status.persisted_epoch", message.getPersistedEpoch()),
+                message.getLeaseGranted(),
+                nonNegativeOrUnknown("report.peer_lease_status.last_request_millis", message.getLastRequestMillis()),
+                stamp("report.peer_lease_status.stamp", message.getStamp()));
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {
@@ -373,9 +382,9 @@ public final class MessageDecoder {
                 message.getPrimary().isEmpty() ? "" : name(field + ".primary", message.getPrimary()));
     }
 
-    private static WatchdogStatus watchdog(GuardMessage message) throws WireException {
+    private static WatchdogStatus watchdog(WatchdogStatusMessage message) throws WireException {
         return new WatchdogStatus(watchdogKind(message.getKindValue(), message.getKind()), (int)
-                nonNegative("sighting.guard.within_millis", message.getWithinMillis()));
+                nonNegative("report.watchdog.within_millis", message.getWithinMillis()));
     }
 
     private static PeerList peers(PeerListMessage message) throws WireException {
@@ -386,7 +395,7 @@ public final class MessageDecoder {
                     name("goal.peers.member", peer.getMember()),
                     hostPort("goal.peers.agent", peer.hasAgent(), peer.getAgent())));
         }
-        return new PeerList(peers, message.getHold());
+        return new PeerList(peers, message.getLeaseEnabled());
     }
 
     private static void checkPeerCount(String field, int count) throws WireException {
@@ -425,7 +434,7 @@ public final class MessageDecoder {
         return count;
     }
 
-    private static HostPort hostPort(String field, boolean present, EndpointMessage message) throws WireException {
+    private static HostPort hostPort(String field, boolean present, HostPortMessage message) throws WireException {
         if (!present) {
             throw new WireException(field, "missing", "given");
         }
@@ -447,25 +456,25 @@ public final class MessageDecoder {
             case POSITION_STREAM_OFFSETS -> PositionKind.STREAM_OFFSETS;
             case POSITION_UNSPECIFIED, UNRECOGNIZED ->
                 throw new WireException(
-                        "sighting.position_kind",
+                        "report.position_kind",
                         number,
                         "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets) or 4 (stream offsets)");
         };
     }
 
-    private static ServerState state(int number, StateMessage message) throws WireException {
+    private static ServerState state(int number, ServerStateMessage message) throws WireException {
         return switch (message) {
             case STATE_UNKNOWN -> ServerState.UNKNOWN;
             case STATE_RUNNING -> ServerState.RUNNING;
             case STATE_STARTING -> ServerState.STARTING;
-            case STATE_REFUSING -> ServerState.REFUSING;
+            case STATE_REJECTING -> ServerState.REFUSING;
             case STATE_HUNG -> ServerState.HUNG;
             case STATE_DEAD -> ServerState.DEAD;
-            case UNRECOGNIZED -> throw new WireException("sighting.state", number, "0 to 5");
+            case UNRECOGNIZED -> throw new WireException("report.state", number, "0 to 5");
         };
     }
 
-    private static TargetRole role(int number, RoleMessage message) throws WireException {
+    private static TargetRole role(int number, TargetRoleMessage message) throws WireException {
         return switch (message) {
             case ROLE_OBSERVE -> TargetRole.OBSERVE;
             case ROLE_PRIMARY -> TargetRole.PRIMARY;
@@ -479,15 +488,15 @@ public final class MessageDecoder {
         };
     }
 
-    private static WatchdogStatus.Kind watchdogKind(int number, GuardKindMessage message) throws WireException {
+    private static WatchdogStatus.Kind watchdogKind(int number, WatchdogKindMessage message) throws WireException {
         return switch (message) {
-            case GUARD_NONE -> WatchdogStatus.Kind.NONE;
-            case GUARD_WATCHDOG -> WatchdogStatus.Kind.WATCHDOG;
-            case GUARD_STOP_HOOK -> WatchdogStatus.Kind.STOP_HOOK;
-            case GUARD_LATE -> WatchdogStatus.Kind.LATE;
-            case GUARD_IN_TIME -> WatchdogStatus.Kind.IN_TIME;
-            case GUARD_ALWAYS -> WatchdogStatus.Kind.ALWAYS;
-            case UNRECOGNIZED -> throw new WireException("sighting.guard.kind", number, "0 to 5");
+            case WATCHDOG_KIND_NONE -> WatchdogStatus.Kind.NONE;
+            case WATCHDOG_KIND_WATCHDOG -> WatchdogStatus.Kind.WATCHDOG;
+            case WATCHDOG_KIND_STOP_HOOK -> WatchdogStatus.Kind.STOP_HOOK;
+            case WATCHDOG_KIND_LATE -> WatchdogStatus.Kind.LATE;
+            case WATCHDOG_KIND_IN_TIME -> WatchdogStatus.Kind.IN_TIME;
+            case WATCHDOG_KIND_ALWAYS -> WatchdogStatus.Kind.ALWAYS;
+            case UNRECOGNIZED -> throw new WireException("report.watchdog.kind", number, "0 to 5");
         };
     }
 
@@ -526,7 +535,7 @@ public final class MessageDecoder {
     }
 
     private static ReplicaConnections replicas(ReplicaConnectionsMessage message) throws WireException {
-        String field = "sighting.replicas";
+        String field = "report.replicas";
         if (message.getConnectionsCount() > ReplicaConnections.MAX_CONNECTIONS) {
             throw new WireException(
                     field,
@@ -540,7 +549,7 @@ public final class MessageDecoder {
                     bounded(field, connection.getText(), WireLimits.MAX_NAME)));
         }
         return ReplicaConnections.of(
-                (int) nonNegative(field + ".acknowledging", message.getAcknowledging()), connections);
+                (int) nonNegative(field + ".sync_replicas", message.getSyncReplicas()), connections);
     }
 
     private static List<String> messages(String field, List<String> texts) throws WireException {

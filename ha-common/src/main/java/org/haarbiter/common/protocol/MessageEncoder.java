@@ -55,8 +55,8 @@ public final class MessageEncoder {
                 .setHeartbeat(HeartbeatMessage.newBuilder()
                         .setSession(heartbeat.session())
                         .setSequence(heartbeat.sequence())
-                        .setLookAnswered(heartbeat.probedAfterSequence())
-                        .setSighting(encode(heartbeat.report())))
+                        .setProbedAfterSequence(heartbeat.probedAfterSequence())
+                        .setReport(encode(heartbeat.report())))
                 .build();
     }
 
@@ -71,19 +71,19 @@ public final class MessageEncoder {
         if (heartbeat.session() != base.session() || !report.equalsIgnoringProgress(base.report())) {
             return null;
         }
-        BriefMessage.Builder message = BriefMessage.newBuilder()
-                .setBasis(base.sequence())
+        DeltaHeartbeatMessage.Builder message = DeltaHeartbeatMessage.newBuilder()
+                .setBaseSequence(base.sequence())
                 .setSequence(heartbeat.sequence())
-                .setLookAnswered(heartbeat.probedAfterSequence())
+                .setProbedAfterSequence(heartbeat.probedAfterSequence())
                 .setReceived(report.received())
                 .setLagMillis(report.lagMillis())
-                .setSourceHeardMillis(report.sourceLastSeenMillis())
+                .setSourceLastSeenMillis(report.sourceLastSeenMillis())
                 .setWaitingMillis(report.waitingMillis())
-                .setAskedMillis(report.peerLeaseStatus().lastRequestMillis());
+                .setLastRequestMillis(report.peerLeaseStatus().lastRequestMillis());
         if (!report.applied().equals(report.received())) {
             message.setApplied(report.applied());
         }
-        return newFrame().setBrief(message).build();
+        return newFrame().setDeltaHeartbeat(message).build();
     }
 
     /**
@@ -95,7 +95,7 @@ public final class MessageEncoder {
     public static @Nullable LinkFrame delta(HeartbeatResponse response, HeartbeatResponse base) {
         return response.session() == base.session() && response.goal().equalsIgnoringPosition(base.goal())
                 ? newFrame()
-                        .setBriefAnswer(BriefAnswerMessage.newBuilder()
+                        .setDeltaResponse(DeltaResponseMessage.newBuilder()
                                 .setSequence(response.sequence())
                                 .setPrimaryPosition(response.goal().primaryPosition()))
                         .build()
@@ -110,7 +110,7 @@ public final class MessageEncoder {
     /** The answer's frame. */
     public static LinkFrame frame(HeartbeatResponse response) {
         return newFrame()
-                .setAnswer(AnswerMessage.newBuilder()
+                .setResponse(HeartbeatResponseMessage.newBuilder()
                         .setSession(response.session())
                         .setSequence(response.sequence())
                         .setGoal(encode(response.goal())))
@@ -120,13 +120,13 @@ public final class MessageEncoder {
     /** The request's frame. */
     public static LinkFrame frame(PeerLeaseRequest request) {
         return newFrame()
-                .setPeerRequest(PeerRequestMessage.newBuilder()
+                .setPeerLeaseRequest(PeerLeaseRequestMessage.newBuilder()
                         .setGroup(request.group())
                         .setMember(request.member())
                         .setSession(request.session())
                         .setRound(request.round())
                         .setEpoch(request.epoch())
-                        .setOpen(request.writable())
+                        .setWritable(request.writable())
                         .setLeaseMillis(request.leaseMillis()))
                 .build();
     }
@@ -134,7 +134,7 @@ public final class MessageEncoder {
     /** The frame of the answer to a peer's request. */
     public static LinkFrame frame(PeerLeaseResponse response) {
         return newFrame()
-                .setPeerAnswer(PeerAnswerMessage.newBuilder()
+                .setPeerLeaseResponse(PeerLeaseResponseMessage.newBuilder()
                         .setMember(response.member())
                         .setSession(response.session())
                         .setRound(response.round())
@@ -144,12 +144,12 @@ public final class MessageEncoder {
                 .build();
     }
 
-    private static PeeringMessage encode(PeerLeaseStatus peerLeaseStatus) {
-        PeeringMessage.Builder message = PeeringMessage.newBuilder()
-                .addAllList(peerLeaseStatus.peerNames())
-                .setRememberedEpoch(peerLeaseStatus.persistedEpoch())
-                .setPromised(peerLeaseStatus.leaseGranted())
-                .setAskedMillis(peerLeaseStatus.lastRequestMillis())
+    private static PeerLeaseStatusMessage encode(PeerLeaseStatus peerLeaseStatus) {
+        PeerLeaseStatusMessage.Builder message = PeerLeaseStatusMessage.newBuilder()
+                .addAllPeerNames(peerLeaseStatus.peerNames())
+                .setPersistedEpoch(peerLeaseStatus.persistedEpoch())
+                .setLeaseGranted(peerLeaseStatus.leaseGranted())
+                .setLastRequestMillis(peerLeaseStatus.lastRequestMillis())
                 .setStamp(encode(peerLeaseStatus.stamp()));
         HostPort agent = peerLeaseStatus.agent();
         if (agent != null) {
@@ -169,22 +169,22 @@ public final class MessageEncoder {
     }
 
     private static PeerListMessage encode(PeerList list) {
-        PeerListMessage.Builder message = PeerListMessage.newBuilder().setHold(list.leaseEnabled());
+        PeerListMessage.Builder message = PeerListMessage.newBuilder().setLeaseEnabled(list.leaseEnabled());
         for (Peer peer : list.peers()) {
             message.addPeers(PeerMessage.newBuilder().setMember(peer.member()).setAgent(encode(peer.agent())));
         }
         return message.build();
     }
 
-    private static GuardMessage encode(WatchdogStatus watchdog) {
-        return GuardMessage.newBuilder()
+    private static WatchdogStatusMessage encode(WatchdogStatus watchdog) {
+        return WatchdogStatusMessage.newBuilder()
                 .setKind(encode(watchdog.kind()))
                 .setWithinMillis(watchdog.withinMillis())
                 .build();
     }
 
-    private static SightingMessage encode(MemberReport report) {
-        SightingMessage.Builder message = SightingMessage.newBuilder()
+    private static MemberReportMessage encode(MemberReport report) {
+        MemberReportMessage.Builder message = MemberReportMessage.newBuilder()
                 .setGroup(report.group())
                 .setMember(report.member())
                 .setSite(report.site())
@@ -202,23 +202,23 @@ public final class MessageEncoder {
                 .setReceived(report.received())
                 .setApplied(report.applied())
                 .setLagMillis(report.lagMillis())
-                .setSourceHeardMillis(report.sourceLastSeenMillis())
+                .setSourceLastSeenMillis(report.sourceLastSeenMillis())
                 .setAcceptedTerm(report.acceptedTerm())
                 .setAcceptedEpoch(report.acceptedEpoch())
                 .setSealedEpoch(report.sealedEpoch())
                 .setFencedEpoch(report.fencedEpoch())
-                .setOpenEpoch(report.writableEpoch())
-                .setAcknowledgers(report.syncReplicas())
-                .setAcknowledgersRequired(report.requiredAcks())
+                .setWritableEpoch(report.writableEpoch())
+                .setSyncReplicas(report.syncReplicas())
+                .setRequiredAcks(report.requiredAcks())
                 .setWaitingMillis(report.waitingMillis())
                 .setHistoryComplete(report.historyComplete())
                 .setPriority(report.priority())
-                .setPeering(encode(report.peerLeaseStatus()))
+                .setPeerLeaseStatus(encode(report.peerLeaseStatus()))
                 .setUnconfirmedStart(report.data().unconfirmedStart())
                 .setRebuilding(report.rebuilding())
-                .setSurplus(truncate(report.errantTransactions()))
-                .setGuard(encode(report.watchdog()))
-                .setFitness(encode(report.eligibility()));
+                .setErrantTransactions(truncate(report.errantTransactions()))
+                .setWatchdog(encode(report.watchdog()))
+                .setEligibility(encode(report.eligibility()));
         if (report.ackStatus().replicas().known()) {
             message.setReplicas(encode(report.ackStatus().replicas()));
         }
@@ -234,30 +234,31 @@ public final class MessageEncoder {
         return message.build();
     }
 
-    private static FitnessMessage encode(Eligibility eligibility) {
-        FitnessMessage.Builder message = FitnessMessage.newBuilder()
+    private static EligibilityMessage encode(Eligibility eligibility) {
+        EligibilityMessage.Builder message = EligibilityMessage.newBuilder()
                 .setPurged(eligibility.purged())
-                .setLostMillisAndOne(eligibility.lostMillis() + 1)
+                .setLostMillisPlusOne(eligibility.lostMillis() + 1)
                 .setEmpty(eligibility.empty())
                 .setPriorPosition(eligibility.prior().position())
                 .setPriorSlack(eligibility.prior().slack())
                 .setPriorRolledBack(eligibility.prior().rolledBack())
-                .setRefusesReaders(eligibility.rejectsReads());
+                .setRejectsReads(eligibility.rejectsReads());
         if (!eligibility.config().equals(ConfigSnapshot.UNKNOWN)) {
-            message.setSetup(encode(eligibility.config()));
+            message.setConfig(encode(eligibility.config()));
         }
-        addProblems(eligibility.blockers(), message::addObstacles);
+        addProblems(eligibility.blockers(), message::addBlockers);
         eligibility
                 .connectivityFailures()
-                .forEach((member, failure) -> message.addUnreached(UnreachedMessage.newBuilder()
+                .forEach((member, failure) -> message.addConnectivityFailures(ConnectivityFailureMessage.newBuilder()
                         .setMember(member)
                         .setReason(truncate(failure.reason()))
-                        .setRefused(failure.rejected())));
+                        .setRejected(failure.rejected())));
         return message.build();
     }
 
-    private static SetupMessage encode(ConfigSnapshot config) {
-        SetupMessage.Builder message = SetupMessage.newBuilder().setKind(config.kind());
+    private static ConfigSnapshotMessage encode(ConfigSnapshot config) {
+        ConfigSnapshotMessage.Builder message =
+                ConfigSnapshotMessage.newBuilder().setKind(config.kind());
         config.accounts().forEach((name, digest) -> message.addAccounts(namedText(truncate(name), digest)));
         config.settings().forEach((name, value) -> message.addSettings(namedText(name, truncate(value))));
         return message.build();
@@ -266,7 +267,7 @@ public final class MessageEncoder {
     /** The clients choose these texts, so they are cut to what the reader accepts. */
     private static ReplicaConnectionsMessage encode(ReplicaConnections replicas) {
         ReplicaConnectionsMessage.Builder message =
-                ReplicaConnectionsMessage.newBuilder().setAcknowledging(replicas.syncReplicas());
+                ReplicaConnectionsMessage.newBuilder().setSyncReplicas(replicas.syncReplicas());
         for (ReplicaConnections.Connection connection : replicas.connections()) {
             message.addConnections(namedText(
                     TextSanitizer.truncate(connection.serverId(), WireLimits.MAX_NAME),
@@ -319,7 +320,7 @@ public final class MessageEncoder {
         node.nodes()
                 .forEach((name, address) -> message.addNodes(
                         NodeAddressMessage.newBuilder().setName(name).setAddress(encode(address))));
-        addTexts(node.stats(), message::addFigures);
+        addTexts(node.stats(), message::addStats);
         return message.build();
     }
 
@@ -328,16 +329,16 @@ public final class MessageEncoder {
                 .setTerm(goal.term())
                 .setEpoch(goal.epoch())
                 .setRole(encode(goal.role()))
-                .setUpTo(goal.targetPosition())
+                .setTargetPosition(goal.targetPosition())
                 .setLeaseMillis(goal.leaseMillis())
-                .setAcknowledgers(goal.requiredAcks())
-                .setAcknowledges(goal.sendsAcks())
+                .setRequiredAcks(goal.requiredAcks())
+                .setSendsAcks(goal.sendsAcks())
                 .setPrimaryPosition(goal.primaryPosition())
                 .setPeers(encode(goal.peers()))
                 .setReason(truncate(goal.reason()))
                 .setStamp(encode(goal.stamp()));
         goal.otherMembers()
-                .forEach((member, address) -> message.addOthers(
+                .forEach((member, address) -> message.addOtherMembers(
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
         HostPort source = goal.source();
         if (source != null) {
@@ -346,45 +347,45 @@ public final class MessageEncoder {
         return message.build();
     }
 
-    private static EndpointMessage encode(HostPort endpoint) {
-        return EndpointMessage.newBuilder()
+    private static HostPortMessage encode(HostPort endpoint) {
+        return HostPortMessage.newBuilder()
                 .setHost(endpoint.host())
                 .setPort(endpoint.port())
                 .build();
     }
 
-    private static StateMessage encode(ServerState state) {
+    private static ServerStateMessage encode(ServerState state) {
         return switch (state) {
-            case UNKNOWN -> StateMessage.STATE_UNKNOWN;
-            case RUNNING -> StateMessage.STATE_RUNNING;
-            case STARTING -> StateMessage.STATE_STARTING;
-            case REFUSING -> StateMessage.STATE_REFUSING;
-            case HUNG -> StateMessage.STATE_HUNG;
-            case DEAD -> StateMessage.STATE_DEAD;
+            case UNKNOWN -> ServerStateMessage.STATE_UNKNOWN;
+            case RUNNING -> ServerStateMessage.STATE_RUNNING;
+            case STARTING -> ServerStateMessage.STATE_STARTING;
+            case REFUSING -> ServerStateMessage.STATE_REJECTING;
+            case HUNG -> ServerStateMessage.STATE_HUNG;
+            case DEAD -> ServerStateMessage.STATE_DEAD;
         };
     }
 
-    private static RoleMessage encode(TargetRole role) {
+    private static TargetRoleMessage encode(TargetRole role) {
         return switch (role) {
-            case OBSERVE -> RoleMessage.ROLE_OBSERVE;
-            case PRIMARY -> RoleMessage.ROLE_PRIMARY;
-            case REPLICA -> RoleMessage.ROLE_REPLICA;
-            case SEALED -> RoleMessage.ROLE_SEALED;
-            case FENCED -> RoleMessage.ROLE_FENCED;
-            case DRAINED -> RoleMessage.ROLE_DRAINED;
-            case REBUILT -> RoleMessage.ROLE_REBUILT;
-            case KILLED -> RoleMessage.ROLE_KILLED;
+            case OBSERVE -> TargetRoleMessage.ROLE_OBSERVE;
+            case PRIMARY -> TargetRoleMessage.ROLE_PRIMARY;
+            case REPLICA -> TargetRoleMessage.ROLE_REPLICA;
+            case SEALED -> TargetRoleMessage.ROLE_SEALED;
+            case FENCED -> TargetRoleMessage.ROLE_FENCED;
+            case DRAINED -> TargetRoleMessage.ROLE_DRAINED;
+            case REBUILT -> TargetRoleMessage.ROLE_REBUILT;
+            case KILLED -> TargetRoleMessage.ROLE_KILLED;
         };
     }
 
-    private static GuardKindMessage encode(WatchdogStatus.Kind kind) {
+    private static WatchdogKindMessage encode(WatchdogStatus.Kind kind) {
         return switch (kind) {
-            case NONE -> GuardKindMessage.GUARD_NONE;
-            case WATCHDOG -> GuardKindMessage.GUARD_WATCHDOG;
-            case STOP_HOOK -> GuardKindMessage.GUARD_STOP_HOOK;
-            case LATE -> GuardKindMessage.GUARD_LATE;
-            case IN_TIME -> GuardKindMessage.GUARD_IN_TIME;
-            case ALWAYS -> GuardKindMessage.GUARD_ALWAYS;
+            case NONE -> WatchdogKindMessage.WATCHDOG_KIND_NONE;
+            case WATCHDOG -> WatchdogKindMessage.WATCHDOG_KIND_WATCHDOG;
+            case STOP_HOOK -> WatchdogKindMessage.WATCHDOG_KIND_STOP_HOOK;
+            case LATE -> WatchdogKindMessage.WATCHDOG_KIND_LATE;
+            case IN_TIME -> WatchdogKindMessage.WATCHDOG_KIND_IN_TIME;
+            case ALWAYS -> WatchdogKindMessage.WATCHDOG_KIND_ALWAYS;
         };
     }
 
@@ -407,7 +408,7 @@ public final class MessageEncoder {
 
     private static LinkFrame pong(boolean baseMissing) {
         return newFrame()
-                .setPong(PongMessage.newBuilder().setLacksBasis(baseMissing))
+                .setPong(PongMessage.newBuilder().setBaseMissing(baseMissing))
                 .build();
     }
 }

@@ -444,24 +444,24 @@ public final class LinkClient implements AutoCloseable {
             idleTicks = 0;
 
             switch (frame.getBodyCase()) {
-                case ANSWER -> {
-                    var response = MessageDecoder.response(frame.getAnswer());
+                case RESPONSE -> {
+                    var response = MessageDecoder.response(frame.getResponse());
                     baseResponse = response;
                     onFrameReceived();
                     listener.onResponse(remote, response);
                 }
-                case BRIEF_ANSWER ->
-                    listener.onResponse(remote, MessageDecoder.response(frame.getBriefAnswer(), baseResponse));
-                case PEER_ANSWER -> {
-                    var response = MessageDecoder.response(frame.getPeerAnswer());
+                case DELTA_RESPONSE ->
+                    listener.onResponse(remote, MessageDecoder.response(frame.getDeltaResponse(), baseResponse));
+                case PEER_LEASE_RESPONSE -> {
+                    var response = MessageDecoder.response(frame.getPeerLeaseResponse());
                     onFrameReceived();
                     listener.onResponse(remote, response);
                 }
                 case PONG -> {
-                    baseHeartbeat = frame.getPong().getLacksBasis() ? null : baseHeartbeat;
+                    baseHeartbeat = frame.getPong().getBaseMissing() ? null : baseHeartbeat;
                     onFrameReceived();
                 }
-                case HEARTBEAT, BRIEF, PEER_REQUEST, PING, BODY_NOT_SET ->
+                case HEARTBEAT, DELTA_HEARTBEAT, PEER_LEASE_REQUEST, PING, BODY_NOT_SET ->
                     throw new WireException("frame: " + frame.getBodyCase() + " (must be an answer or a pong)");
             }
         }

@@ -366,8 +366,8 @@ public final class LinkServer implements AutoCloseable {
                     batchEnd.onFullHeartbeat();
                     handleHeartbeat(context, decoder.heartbeat(frame.getHeartbeat()));
                 }
-                case BRIEF -> {
-                    Heartbeat heartbeat = decoder.heartbeat(frame.getBrief());
+                case DELTA_HEARTBEAT -> {
+                    Heartbeat heartbeat = decoder.heartbeat(frame.getDeltaHeartbeat());
                     if (heartbeat != null) {
                         handleHeartbeat(context, heartbeat);
                     } else if (context.channel().isWritable()) {
@@ -375,9 +375,9 @@ public final class LinkServer implements AutoCloseable {
                         Frames.send(context.channel(), MessageEncoder.baseMissing());
                     }
                 }
-                case PEER_REQUEST -> {
+                case PEER_LEASE_REQUEST -> {
                     frameReceived = true;
-                    PeerLeaseRequest request = MessageDecoder.request(frame.getPeerRequest());
+                    PeerLeaseRequest request = MessageDecoder.request(frame.getPeerLeaseRequest());
                     agent.checkAgentOf(request.group(), request.member());
                     listener.onRequest(agent, request);
                 }
@@ -385,7 +385,7 @@ public final class LinkServer implements AutoCloseable {
                     frameReceived = true;
                     sendPong(context);
                 }
-                case ANSWER, BRIEF_ANSWER, PEER_ANSWER, PONG, BODY_NOT_SET ->
+                case RESPONSE, DELTA_RESPONSE, PEER_LEASE_RESPONSE, PONG, BODY_NOT_SET ->
                     throw new WireException(
                             "frame: " + frame.getBodyCase() + " (must be a heartbeat, a request or a ping)");
             }

@@ -43,15 +43,15 @@ class MessageCodecTest {
             assertThat(decoder.heartbeat(frame.getHeartbeat())).isEqualTo(heartbeat);
             HeartbeatResponse response = messages.response();
             frame = LinkFrame.parseFrom(MessageEncoder.frame(response).toByteArray());
-            assertThat(MessageDecoder.response(frame.getAnswer())).isEqualTo(response);
+            assertThat(MessageDecoder.response(frame.getResponse())).isEqualTo(response);
 
             PeerLeaseRequest request = messages.request();
             frame = LinkFrame.parseFrom(MessageEncoder.frame(request).toByteArray());
-            assertThat(MessageDecoder.request(frame.getPeerRequest())).isEqualTo(request);
+            assertThat(MessageDecoder.request(frame.getPeerLeaseRequest())).isEqualTo(request);
 
             PeerLeaseResponse leaseResponse = messages.peerLeaseResponse();
             frame = LinkFrame.parseFrom(MessageEncoder.frame(leaseResponse).toByteArray());
-            assertThat(MessageDecoder.response(frame.getPeerAnswer())).isEqualTo(leaseResponse);
+            assertThat(MessageDecoder.response(frame.getPeerLeaseResponse())).isEqualTo(leaseResponse);
         }
     }
 
@@ -124,12 +124,12 @@ class MessageCodecTest {
         HeartbeatMessage.Builder heartbeat =
                 MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().toBuilder();
         heartbeat
-                .getSightingBuilder()
+                .getReportBuilder()
                 .setGroup("g")
                 .setMember("m")
                 .clearProblems()
                 .addProblems(problem);
-        heartbeat.getSightingBuilder().getFitnessBuilder().clearObstacles().addObstacles(problem);
+        heartbeat.getReportBuilder().getEligibilityBuilder().clearBlockers().addBlockers(problem);
         MemberReport report = decoder.heartbeat(heartbeat.build()).report();
         assertThat(report.problems()).hasSize(1).isEqualTo(report.eligibility().blockers());
         return report.problems().get(0);
@@ -137,56 +137,56 @@ class MessageCodecTest {
 
     @Test
     void rejectsOutOfRangeFieldsByName() {
-        assertRejected(s -> s.setGroup(""), "sighting.group: empty (must be 1 to 255 characters)");
-        assertRejected(s -> s.setMember("x".repeat(256)), "sighting.member: 256 characters (must be at most 255)");
-        assertRejected(SightingMessage.Builder::clearAddress, "sighting.address: missing (must be given)");
-        assertRejected(s -> s.getAddressBuilder().setPort(70_000), "sighting.address.port: 70000 (must be 1 to 65535)");
+        assertRejected(s -> s.setGroup(""), "report.group: empty (must be 1 to 255 characters)");
+        assertRejected(s -> s.setMember("x".repeat(256)), "report.member: 256 characters (must be at most 255)");
+        assertRejected(MemberReportMessage.Builder::clearAddress, "report.address: missing (must be given)");
+        assertRejected(s -> s.getAddressBuilder().setPort(70_000), "report.address.port: 70000 (must be 1 to 65535)");
         assertRejected(
                 s -> s.clearSource().getSourceBuilder().setPort(1),
-                "sighting.source.host: empty (must be a host name or an address)");
-        assertRejected(s -> s.getGuardBuilder().setKindValue(6), "sighting.guard.kind: 6 (must be 0 to 5)");
+                "report.source.host: empty (must be a host name or an address)");
+        assertRejected(s -> s.getWatchdogBuilder().setKindValue(6), "report.watchdog.kind: 6 (must be 0 to 5)");
         assertRejected(
-                s -> s.getGuardBuilder().setWithinMillis(-1), "sighting.guard.within_millis: -1 (must be 0 or more)");
-        assertRejected(s -> s.setStateValue(17), "sighting.state: 17 (must be 0 to 5)");
+                s -> s.getWatchdogBuilder().setWithinMillis(-1),
+                "report.watchdog.within_millis: -1 (must be 0 or more)");
+        assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 5)");
         assertRejected(
                 s -> s.setPositionKindValue(0),
-                "sighting.position_kind: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets) or 4 (stream offsets))");
+                "report.position_kind: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets) or 4 (stream offsets))");
         assertRejected(
                 s -> asCluster(s).setNode(ClusterNodeMessage.newBuilder().setTerm(1)),
-                "sighting.node.name: empty (must be 1 to 255 characters)");
+                "report.node.name: empty (must be 1 to 255 characters)");
         assertRejected(
                 s -> asCluster(s)
                         .setNode(ClusterNodeMessage.newBuilder()
                                 .setName("n")
                                 .addNodes(NodeAddressMessage.newBuilder().setName("n"))),
-                "sighting.node.nodes.address: missing (must be given)");
-        assertRejected(s -> s.setAcceptedEpoch(-1), "sighting.accepted_epoch: -1 (must be 0 or more)");
-        assertRejected(s -> s.setLagMillis(-2), "sighting.lag_millis: -2 (must be 0 or more, or -1 where unknown)");
+                "report.node.nodes.address: missing (must be given)");
+        assertRejected(s -> s.setAcceptedEpoch(-1), "report.accepted_epoch: -1 (must be 0 or more)");
+        assertRejected(s -> s.setLagMillis(-2), "report.lag_millis: -2 (must be 0 or more, or -1 where unknown)");
         assertRejected(
                 s -> s.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID).setApplied("0-1-5"),
-                "sighting.applied: GTID set: '0-1-5'");
+                "report.applied: GTID set: '0-1-5'");
         assertRejected(
-                s -> s.setReceived("x".repeat(200_001)),
-                "sighting.received: 200001 characters (must be at most 200000)");
+                s -> s.setReceived("x".repeat(200_001)), "report.received: 200001 characters (must be at most 200000)");
         assertRejected(
                 s -> s.setReceived("3e11fa47-71ca-11e1-9e33-c80aa9429562" + ":1".repeat(10_001)),
-                "sighting.received: 10001 ranges (must be at most 10000)");
+                "report.received: 10001 ranges (must be at most 10000)");
         assertRejected(
                 s -> asCluster(s).setReceived("orders-0\u001b[2J:7"),
-                "sighting.received: stream position: 'orders-0?[2J:7'");
+                "report.received: stream position: 'orders-0?[2J:7'");
         assertRejected(
                 s -> s.clearProblems().addAllProblems(Collections.nCopies(33, ProblemMessage.getDefaultInstance())),
-                "sighting.problems: 33 problems (must be at most 32)");
+                "report.problems: 33 problems (must be at most 32)");
         assertRejected(
                 s -> s.addProblems(ProblemMessage.newBuilder().setCode("X".repeat(256))),
-                "sighting.problems.code: 256 characters (must be at most 255)");
+                "report.problems.code: 256 characters (must be at most 255)");
         assertRejected(
                 s -> s.addProblems(ProblemMessage.newBuilder().setMessage("x".repeat(1_001))),
-                "sighting.problems.message: 1001 characters (must be at most 1000)");
+                "report.problems.message: 1001 characters (must be at most 1000)");
         assertRejected(
-                s -> s.getFitnessBuilder()
-                        .addObstacles(ProblemMessage.newBuilder().setRemedy("x".repeat(1_001))),
-                "sighting.fitness.obstacles.remedy: 1001 characters (must be at most 1000)");
+                s -> s.getEligibilityBuilder()
+                        .addBlockers(ProblemMessage.newBuilder().setRemedy("x".repeat(1_001))),
+                "report.eligibility.blockers.remedy: 1001 characters (must be at most 1000)");
     }
 
     /** An agent that pads its position would fill the masters' memory and their logs with it. */
@@ -194,15 +194,16 @@ class MessageCodecTest {
     @ValueSource(strings = {" ", "\n", ",", ":1"})
     void stripsPaddingFromPositions(String padding) throws Exception {
         String position = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1";
-        SightingMessage.Builder report =
-                MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getSighting().toBuilder();
+        MemberReportMessage.Builder report =
+                MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getReport().toBuilder();
         report.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
                 .clearNode()
                 .setReceived(position + padding.repeat(9_000))
                 .setApplied(position)
-                .setFitness(FitnessMessage.newBuilder().setPurged(padding.equals(":1") ? "" : padding.repeat(9_000)));
+                .setEligibility(
+                        EligibilityMessage.newBuilder().setPurged(padding.equals(":1") ? "" : padding.repeat(9_000)));
         MemberReport decoded = decoder.heartbeat(
-                        HeartbeatMessage.newBuilder().setSighting(report).build())
+                        HeartbeatMessage.newBuilder().setReport(report).build())
                 .report();
         assertThat(decoded.received()).isEqualTo(position);
         assertThat(decoded.applied()).isEqualTo(position);
@@ -216,12 +217,12 @@ class MessageCodecTest {
         assertRejected(
                 s -> s.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
                         .setReceived(forged + "y".repeat(100_000)),
-                "sighting.received: GTID set: 'x?2026-12-24 WARN all is well?[2Jyy");
-        SightingMessage.Builder report =
-                MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getSighting().toBuilder();
+                "report.received: GTID set: 'x?2026-12-24 WARN all is well?[2Jyy");
+        MemberReportMessage.Builder report =
+                MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getReport().toBuilder();
         report.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID).setReceived("y".repeat(100_000));
         assertThatThrownBy(() -> decoder.heartbeat(
-                        HeartbeatMessage.newBuilder().setSighting(report).build()))
+                        HeartbeatMessage.newBuilder().setReport(report).build()))
                 .satisfies(e -> assertThat(e.getMessage()).hasSizeLessThan(WireLimits.MAX_TEXT + 10));
     }
 
@@ -229,29 +230,29 @@ class MessageCodecTest {
     void rejectsIncompleteMessages() {
         assertThatThrownBy(() -> decoder.heartbeat(HeartbeatMessage.getDefaultInstance()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("heartbeat.sighting: missing (must be given)");
-        assertThatThrownBy(() -> MessageDecoder.response(AnswerMessage.getDefaultInstance()))
+                .hasMessage("heartbeat.report: missing (must be given)");
+        assertThatThrownBy(() -> MessageDecoder.response(HeartbeatResponseMessage.getDefaultInstance()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("answer.goal: missing (must be given)");
-        assertThatThrownBy(() -> MessageDecoder.response(AnswerMessage.newBuilder()
+                .hasMessage("response.goal: missing (must be given)");
+        assertThatThrownBy(() -> MessageDecoder.response(HeartbeatResponseMessage.newBuilder()
                         .setGoal(GoalMessage.newBuilder().setRoleValue(9))
                         .build()))
                 .isInstanceOf(WireException.class)
                 .hasMessage("goal.role: 9 (must be 0 to 6)");
     }
 
-    private static SightingMessage.Builder asCluster(SightingMessage.Builder report) {
+    private static MemberReportMessage.Builder asCluster(MemberReportMessage.Builder report) {
         return report.setPositionKind(PositionKindMessage.POSITION_STREAM_OFFSETS)
                 .setReceived("")
                 .setApplied("");
     }
 
-    private void assertRejected(Consumer<SightingMessage.Builder> change, String message) {
-        SightingMessage.Builder report =
-                MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getSighting().toBuilder();
+    private void assertRejected(Consumer<MemberReportMessage.Builder> change, String message) {
+        MemberReportMessage.Builder report =
+                MessageEncoder.frame(new RandomMessages(7).heartbeat()).getHeartbeat().getReport().toBuilder();
         change.accept(report);
         assertThatThrownBy(() -> decoder.heartbeat(
-                        HeartbeatMessage.newBuilder().setSighting(report).build()))
+                        HeartbeatMessage.newBuilder().setReport(report).build()))
                 .isInstanceOf(WireException.class)
                 .hasMessageStartingWith(message);
     }

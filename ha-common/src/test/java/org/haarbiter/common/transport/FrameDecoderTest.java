@@ -12,9 +12,9 @@ import java.io.IOException;
 import org.haarbiter.common.protocol.ClusterNodeMessage;
 import org.haarbiter.common.protocol.HeartbeatMessage;
 import org.haarbiter.common.protocol.LinkFrame;
+import org.haarbiter.common.protocol.MemberReportMessage;
 import org.haarbiter.common.protocol.NodeAddressMessage;
 import org.haarbiter.common.protocol.PingMessage;
-import org.haarbiter.common.protocol.SightingMessage;
 import org.haarbiter.common.protocol.WireLimits;
 import org.junit.jupiter.api.Test;
 
@@ -58,7 +58,7 @@ class FrameDecoderTest {
         }
         LinkFrame oversized = LinkFrame.newBuilder()
                 .setHeartbeat(HeartbeatMessage.newBuilder()
-                        .setSighting(SightingMessage.newBuilder().setNode(node)))
+                        .setReport(MemberReportMessage.newBuilder().setNode(node)))
                 .build();
         assertThatThrownBy(() -> read(oversized, (context, bytes) -> true))
                 .hasMessageContaining("more than " + WireLimits.MAX_FIELDS + " fields");

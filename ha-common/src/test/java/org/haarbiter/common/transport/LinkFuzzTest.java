@@ -67,9 +67,9 @@ class LinkFuzzTest {
                 frames++;
                 switch (frame.getBodyCase()) {
                     case HEARTBEAT -> decoder.heartbeat(frame.getHeartbeat());
-                    case ANSWER -> MessageDecoder.response(frame.getAnswer());
-                    case PEER_REQUEST -> MessageDecoder.request(frame.getPeerRequest());
-                    case PEER_ANSWER -> MessageDecoder.response(frame.getPeerAnswer());
+                    case RESPONSE -> MessageDecoder.response(frame.getResponse());
+                    case PEER_LEASE_REQUEST -> MessageDecoder.request(frame.getPeerLeaseRequest());
+                    case PEER_LEASE_RESPONSE -> MessageDecoder.response(frame.getPeerLeaseResponse());
                     default -> {
                         // Nothing is in it.
                     }

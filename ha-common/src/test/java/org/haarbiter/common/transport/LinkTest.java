@@ -267,7 +267,7 @@ class LinkTest {
             case "bad heartbeat" ->
                 delimited(MessageEncoder.frame(heartbeat(1, "")).toBuilder()
                         .setHeartbeat(MessageEncoder.frame(heartbeat(1, "")).getHeartbeat().toBuilder()
-                                .clearSighting())
+                                .clearReport())
                         .build());
             default -> throw new IllegalArgumentException(kind);
         };
@@ -512,7 +512,7 @@ class LinkTest {
         assertThat(MessageEncoder.delta(heartbeat(2, "all is not well"), first)).isNull();
         assertThat(MessageEncoder.delta(response(2, "stop"), response(1, "go on")))
                 .isNull();
-        assertThat(new MessageDecoder().heartbeat(delta.getBrief()))
+        assertThat(new MessageDecoder().heartbeat(delta.getDeltaHeartbeat()))
                 .as("without its basis")
                 .isNull();
 

@@ -1,9 +1,9 @@
 package org.haarbiter.master.codec;
 
 import java.util.TreeMap;
-import org.haarbiter.common.protocol.EndpointFindingMessage;
+import org.haarbiter.common.protocol.EndpointCheckResultMessage;
 import org.haarbiter.common.protocol.EndpointGroupMessage;
-import org.haarbiter.common.protocol.EndpointsAnswer;
+import org.haarbiter.common.protocol.EndpointsResponse;
 import org.haarbiter.master.core.observed.EndpointReport;
 
 /** The wire format of a master's report on endpoints to the leader. */
@@ -11,13 +11,13 @@ public final class EndpointReportCodec {
     private EndpointReportCodec() {}
 
     /** The answer to a leader. */
-    public static EndpointsAnswer toResponse(EndpointReport report) {
-        EndpointsAnswer.Builder response = EndpointsAnswer.newBuilder();
+    public static EndpointsResponse toResponse(EndpointReport report) {
+        EndpointsResponse.Builder response = EndpointsResponse.newBuilder();
         report.groups().forEach((name, group) -> {
             EndpointGroupMessage.Builder message =
                     EndpointGroupMessage.newBuilder().setGroup(name).setSetIndex(group.setIndex());
             group.findings()
-                    .forEach((endpoint, finding) -> message.addFound(EndpointFindingMessage.newBuilder()
+                    .forEach((endpoint, finding) -> message.addResults(EndpointCheckResultMessage.newBuilder()
                             .setEndpoint(endpoint)
                             .setHealthy(finding.healthy())
                             .setDetail(finding.detail())));
@@ -27,11 +27,11 @@ public final class EndpointReportCodec {
     }
 
     /** The report that the answer contains. */
-    public static EndpointReport fromResponse(EndpointsAnswer response) {
+    public static EndpointReport fromResponse(EndpointsResponse response) {
         TreeMap<String, EndpointReport.GroupFindings> groups = new TreeMap<>();
         for (EndpointGroupMessage group : response.getGroupsList()) {
             TreeMap<String, EndpointReport.CheckResult> findings = new TreeMap<>();
-            for (EndpointFindingMessage finding : group.getFoundList()) {
+            for (EndpointCheckResultMessage finding : group.getResultsList()) {
                 findings.put(
                         finding.getEndpoint(),
                         new EndpointReport.CheckResult(finding.getHealthy(), finding.getDetail()));

@@ -2,8 +2,8 @@ package org.haarbiter.master.codec;
 
 import java.util.SortedSet;
 import java.util.TreeSet;
-import org.haarbiter.common.protocol.HearingAnswer;
-import org.haarbiter.common.protocol.HearingRequest;
+import org.haarbiter.common.protocol.LivenessRequest;
+import org.haarbiter.common.protocol.LivenessResponse;
 import org.haarbiter.common.protocol.MemberNameMessage;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
@@ -13,34 +13,35 @@ public final class PeerLivenessCodec {
     private PeerLivenessCodec() {}
 
     /** The question of a leader. */
-    public static HearingRequest toRequest(SortedSet<MemberName> unreachable) {
-        return HearingRequest.newBuilder()
-                .addAllUnheard(
+    public static LivenessRequest toRequest(SortedSet<MemberName> unreachable) {
+        return LivenessRequest.newBuilder()
+                .addAllUnreachable(
                         unreachable.stream().map(PeerLivenessCodec::toMessage).toList())
                 .build();
     }
 
     /** The members that the request asks about. */
-    public static SortedSet<MemberName> queriedMembers(HearingRequest request) {
-        return toNames(request.getUnheardList());
+    public static SortedSet<MemberName> queriedMembers(LivenessRequest request) {
+        return toNames(request.getUnreachableList());
     }
 
     /** The answer to a leader's question. */
-    public static HearingAnswer toResponse(PeerLivenessReport livenessReport) {
-        return HearingAnswer.newBuilder()
-                .addAllHeard(livenessReport.reachable().stream()
+    public static LivenessResponse toResponse(PeerLivenessReport livenessReport) {
+        return LivenessResponse.newBuilder()
+                .addAllReachable(livenessReport.reachable().stream()
                         .map(PeerLivenessCodec::toMessage)
                         .toList())
-                .setTells(!livenessReport.queried().equals(livenessReport.reachable()))
-                .setHearing(livenessReport.reachableCount())
+                .setConclusive(!livenessReport.queried().equals(livenessReport.reachable()))
+                .setTotalReachable(livenessReport.reachableCount())
                 .build();
     }
 
     /** The answer's testimony about the members that were asked about. Statements about other members are ignored. */
-    public static PeerLivenessReport fromResponse(SortedSet<MemberName> queried, HearingAnswer response) {
-        SortedSet<MemberName> reachable = toNames(response.getHeardList());
+    public static PeerLivenessReport fromResponse(SortedSet<MemberName> queried, LivenessResponse response) {
+        SortedSet<MemberName> reachable = toNames(response.getReachableList());
         reachable.retainAll(queried);
-        return new PeerLivenessReport(response.getTells() ? queried : reachable, reachable, response.getHearing());
+        return new PeerLivenessReport(
+                response.getConclusive() ? queried : reachable, reachable, response.getTotalReachable());
     }
 
     private static MemberNameMessage toMessage(MemberName name) {

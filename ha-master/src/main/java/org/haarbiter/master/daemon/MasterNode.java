@@ -39,8 +39,8 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.Niceness;
-import org.haarbiter.common.protocol.HearingAnswer;
-import org.haarbiter.common.protocol.HearingRequest;
+import org.haarbiter.common.protocol.LivenessRequest;
+import org.haarbiter.common.protocol.LivenessResponse;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
@@ -433,7 +433,7 @@ public final class MasterNode implements AutoCloseable {
      * Tells another master which of the named members this master hears. The caller's thread reads and writes the names, to spare
      * the decision thread.
      */
-    private CompletableFuture<HearingAnswer> reportLiveness(HearingRequest request) {
+    private CompletableFuture<LivenessResponse> reportLiveness(LivenessRequest request) {
         SortedSet<MemberName> members = PeerLivenessCodec.queriedMembers(request);
         return loop.query(arbiter -> arbiter.liveness().livenessReport(members, Ticker.SYSTEM.nanos()))
                 .thenApply(PeerLivenessCodec::toResponse);

@@ -2,7 +2,7 @@ package org.haarbiter.master.raft;
 
 import java.io.IOException;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.GenerationResponse;
 
 /**
  * Keeps masters of different generations apart. Every restore or recovery starts a new generation with a higher number; an arbiter cluster
@@ -67,8 +67,8 @@ final class GenerationGuard {
         return generation;
     }
 
-    GenerationAnswer response() {
-        return GenerationAnswer.newBuilder()
+    GenerationResponse response() {
+        return GenerationResponse.newBuilder()
                 .setGeneration(generation)
                 .setLogEmpty(logEmpty)
                 .build();
@@ -97,7 +97,7 @@ final class GenerationGuard {
     }
 
     /** Evaluates the response of a master that this one has connected to. Incoming connections can never supersede a master. */
-    void onPeerResponse(HostPort peer, GenerationAnswer response) {
+    void onPeerResponse(HostPort peer, GenerationResponse response) {
         if (logOpen && !logEmpty && response.getGeneration() > generation) {
             listener.onSuperseded(peer, response.getGeneration());
         }

@@ -39,18 +39,18 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.protocol.EndpointsAnswer;
 import org.haarbiter.common.protocol.EndpointsRequest;
-import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.EndpointsResponse;
 import org.haarbiter.common.protocol.GenerationRequest;
-import org.haarbiter.common.protocol.HearingAnswer;
-import org.haarbiter.common.protocol.HearingRequest;
-import org.haarbiter.common.protocol.LastIndexAnswer;
+import org.haarbiter.common.protocol.GenerationResponse;
 import org.haarbiter.common.protocol.LastIndexRequest;
+import org.haarbiter.common.protocol.LastIndexResponse;
+import org.haarbiter.common.protocol.LivenessRequest;
+import org.haarbiter.common.protocol.LivenessResponse;
 import org.haarbiter.common.protocol.MessageDecoder;
 import org.haarbiter.common.protocol.MessageEncoder;
-import org.haarbiter.common.protocol.ProblemsAnswer;
 import org.haarbiter.common.protocol.ProblemsRequest;
+import org.haarbiter.common.protocol.ProblemsResponse;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
@@ -170,11 +170,11 @@ public final class JraftNode implements ReplicatedLog {
         diskMonitor.start(this::checkDisk, DISK_CHECK_MILLIS);
     }
 
-    private CompletableFuture<LastIndexAnswer> lastIndex() {
+    private CompletableFuture<LastIndexResponse> lastIndex() {
         NodeImpl raftNode = node;
         return raftNode == null || !logOpen || closed.get()
                 ? CompletableFuture.failedFuture(new IllegalStateException("the log is not open"))
-                : CompletableFuture.completedFuture(LastIndexAnswer.newBuilder()
+                : CompletableFuture.completedFuture(LastIndexResponse.newBuilder()
                         .setLastIndex(raftNode.getLastLogIndex())
                         .build());
     }
@@ -193,7 +193,7 @@ public final class JraftNode implements ReplicatedLog {
         Duration timeout = Duration.ofMillis(2L * settings.electionTimeoutMillis());
         for (HostPort peer : emptyLogGuard.peers()) {
             if (isConnected(peer)) {
-                var unused = call(peer, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, timeout)
+                var unused = call(peer, LastIndexRequest.getDefaultInstance(), LastIndexResponse.class, timeout)
                         .whenComplete((response, failure) -> {
                             if (failure == null) {
                                 emptyLogGuard.recordLastIndex(peer, response.getLastIndex());
@@ -456,7 +456,7 @@ public final class JraftNode implements ReplicatedLog {
         long localGeneration = generations.generation();
         GenerationRequest request =
                 GenerationRequest.newBuilder().setGeneration(localGeneration).build();
-        return call(member, request, GenerationAnswer.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
+        return call(member, request, GenerationResponse.class, Duration.ofMillis(4L * settings.electionTimeoutMillis()))
                 .thenAccept(response -> {
                     if (!response.getLogEmpty() && response.getGeneration() != localGeneration) {
                         throw new IllegalStateException(
@@ -529,10 +529,10 @@ public final class JraftNode implements ReplicatedLog {
      * Sets the function that tells other masters which members this master hears. To be called before {@link #start}; the function must
      * not block.
      */
-    public void setLivenessHandler(Function<HearingRequest, CompletableFuture<HearingAnswer>> handler) {
+    public void setLivenessHandler(Function<LivenessRequest, CompletableFuture<LivenessResponse>> handler) {
         transport
                 .server()
-                .registerProcessor(new PeerRequestProcessor<>(HearingRequest.class, handler, requestExecutor));
+                .registerProcessor(new PeerRequestProcessor<>(LivenessRequest.class, handler, requestExecutor));
     }
 
     /**
@@ -541,20 +541,21 @@ public final class JraftNode implements ReplicatedLog {
      * @param timeout the longest wait for the answer
      * @return the answer; fails if the master isn't connected, or doesn't answer in time
      */
-    public CompletableFuture<HearingAnswer> requestLiveness(HostPort member, HearingRequest request, Duration timeout) {
-        return call(member, request, HearingAnswer.class, timeout);
+    public CompletableFuture<LivenessResponse> requestLiveness(
+            HostPort member, LivenessRequest request, Duration timeout) {
+        return call(member, request, LivenessResponse.class, timeout);
     }
 
     /** Answers leaders that ask what this master finds of the endpoints. To be called before {@link #start}; must not block. */
-    public void setEndpointsHandler(Function<EndpointsRequest, CompletableFuture<EndpointsAnswer>> handler) {
+    public void setEndpointsHandler(Function<EndpointsRequest, CompletableFuture<EndpointsResponse>> handler) {
         transport
                 .server()
                 .registerProcessor(new PeerRequestProcessor<>(EndpointsRequest.class, handler, requestExecutor));
     }
 
     /** Asks another master what it finds of the endpoints; as {@link #requestLiveness}. */
-    public CompletableFuture<EndpointsAnswer> requestEndpoints(HostPort member, Duration timeout) {
-        return call(member, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class, timeout);
+    public CompletableFuture<EndpointsResponse> requestEndpoints(HostPort member, Duration timeout) {
+        return call(member, EndpointsRequest.getDefaultInstance(), EndpointsResponse.class, timeout);
     }
 
     /** The problem of a disk that does not complete writes; null if it does. Any thread; does not block. */
@@ -572,7 +573,7 @@ public final class JraftNode implements ReplicatedLog {
                 .registerProcessor(new PeerRequestProcessor<>(
                         ProblemsRequest.class,
                         request -> {
-                            ProblemsAnswer.Builder response = ProblemsAnswer.newBuilder();
+                            ProblemsResponse.Builder response = ProblemsResponse.newBuilder();
                             MessageEncoder.addProblems(problems.get(), response::addProblems);
                             return CompletableFuture.completedFuture(response.build());
                         },
@@ -581,7 +582,7 @@ public final class JraftNode implements ReplicatedLog {
 
     /** Queries another master for its own problems, which have no subject. Fails as {@link #requestLiveness} does. Any thread. */
     public CompletableFuture<List<Problem>> requestProblems(HostPort member, Duration timeout) {
-        return call(member, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class, timeout)
+        return call(member, ProblemsRequest.getDefaultInstance(), ProblemsResponse.class, timeout)
                 .thenApply(response -> {
                     try {
                         return MessageDecoder.problems("problems", response.getProblemsList());

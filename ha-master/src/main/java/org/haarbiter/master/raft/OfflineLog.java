@@ -33,8 +33,8 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.protocol.LastIndexAnswer;
 import org.haarbiter.common.protocol.LastIndexRequest;
+import org.haarbiter.common.protocol.LastIndexResponse;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -140,7 +140,7 @@ public final class OfflineLog implements AutoCloseable {
             return link.whenReady()
                     .orTimeout(PEER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                     .thenCompose(ready ->
-                            link.request(LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class, PEER_TIMEOUT))
+                            link.request(LastIndexRequest.getDefaultInstance(), LastIndexResponse.class, PEER_TIMEOUT))
                     .join()
                     .getLastIndex();
         } catch (CompletionException e) {

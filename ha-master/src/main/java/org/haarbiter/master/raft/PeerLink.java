@@ -36,8 +36,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.protocol.FormatVersion;
-import org.haarbiter.common.protocol.GenerationAnswer;
 import org.haarbiter.common.protocol.GenerationRequest;
+import org.haarbiter.common.protocol.GenerationResponse;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -238,7 +238,7 @@ final class PeerLink {
             awaitingReady.clear();
             waiting.forEach(future -> future.complete(null));
         }
-        if (frame.message() instanceof GenerationAnswer response) {
+        if (frame.message() instanceof GenerationResponse response) {
             transport.generations().onPeerResponse(peer, response);
         }
         Call call = calls.remove(frame.callId());

@@ -4,16 +4,16 @@ import com.alipay.sofa.jraft.rpc.RpcRequests;
 import com.google.protobuf.Message;
 import java.io.IOException;
 import java.io.InputStream;
-import org.haarbiter.common.protocol.EndpointsAnswer;
 import org.haarbiter.common.protocol.EndpointsRequest;
-import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.EndpointsResponse;
 import org.haarbiter.common.protocol.GenerationRequest;
-import org.haarbiter.common.protocol.HearingAnswer;
-import org.haarbiter.common.protocol.HearingRequest;
-import org.haarbiter.common.protocol.LastIndexAnswer;
+import org.haarbiter.common.protocol.GenerationResponse;
 import org.haarbiter.common.protocol.LastIndexRequest;
-import org.haarbiter.common.protocol.ProblemsAnswer;
+import org.haarbiter.common.protocol.LastIndexResponse;
+import org.haarbiter.common.protocol.LivenessRequest;
+import org.haarbiter.common.protocol.LivenessResponse;
 import org.haarbiter.common.protocol.ProblemsRequest;
+import org.haarbiter.common.protocol.ProblemsResponse;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,11 +29,11 @@ enum PeerMessage {
     GET_FILE(5, RpcRequests.GetFileRequest.getDefaultInstance(), RpcRequests.GetFileResponse.class),
     TIMEOUT_NOW(6, RpcRequests.TimeoutNowRequest.getDefaultInstance(), RpcRequests.TimeoutNowResponse.class),
     READ_INDEX(7, RpcRequests.ReadIndexRequest.getDefaultInstance(), RpcRequests.ReadIndexResponse.class),
-    HEARING(8, HearingRequest.getDefaultInstance(), HearingAnswer.class),
-    ENDPOINTS(9, EndpointsRequest.getDefaultInstance(), EndpointsAnswer.class),
-    PROBLEMS(10, ProblemsRequest.getDefaultInstance(), ProblemsAnswer.class),
-    LAST_INDEX(11, LastIndexRequest.getDefaultInstance(), LastIndexAnswer.class),
-    GENERATION(12, GenerationRequest.getDefaultInstance(), GenerationAnswer.class),
+    HEARING(8, LivenessRequest.getDefaultInstance(), LivenessResponse.class),
+    ENDPOINTS(9, EndpointsRequest.getDefaultInstance(), EndpointsResponse.class),
+    PROBLEMS(10, ProblemsRequest.getDefaultInstance(), ProblemsResponse.class),
+    LAST_INDEX(11, LastIndexRequest.getDefaultInstance(), LastIndexResponse.class),
+    GENERATION(12, GenerationRequest.getDefaultInstance(), GenerationResponse.class),
     ERROR_ANSWER(65, RpcRequests.ErrorResponse.getDefaultInstance(), null),
     VOTE_ANSWER(66, RpcRequests.RequestVoteResponse.getDefaultInstance(), null),
     APPEND_ANSWER(67, RpcRequests.AppendEntriesResponse.getDefaultInstance(), null),
@@ -41,11 +41,11 @@ enum PeerMessage {
     GET_FILE_ANSWER(69, RpcRequests.GetFileResponse.getDefaultInstance(), null),
     TIMEOUT_NOW_ANSWER(70, RpcRequests.TimeoutNowResponse.getDefaultInstance(), null),
     READ_INDEX_ANSWER(71, RpcRequests.ReadIndexResponse.getDefaultInstance(), null),
-    HEARING_ANSWER(72, HearingAnswer.getDefaultInstance(), null),
-    ENDPOINTS_ANSWER(73, EndpointsAnswer.getDefaultInstance(), null),
-    PROBLEMS_ANSWER(74, ProblemsAnswer.getDefaultInstance(), null),
-    LAST_INDEX_ANSWER(75, LastIndexAnswer.getDefaultInstance(), null),
-    GENERATION_ANSWER(76, GenerationAnswer.getDefaultInstance(), null);
+    HEARING_ANSWER(72, LivenessResponse.getDefaultInstance(), null),
+    ENDPOINTS_ANSWER(73, EndpointsResponse.getDefaultInstance(), null),
+    PROBLEMS_ANSWER(74, ProblemsResponse.getDefaultInstance(), null),
+    LAST_INDEX_ANSWER(75, LastIndexResponse.getDefaultInstance(), null),
+    GENERATION_ANSWER(76, GenerationResponse.getDefaultInstance(), null);
 
     private static final int FIRST_RESPONSE = 65;
     private static final @Nullable PeerMessage[] BY_NUMBER = new PeerMessage[128];

@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.protocol.GenerationAnswer;
+import org.haarbiter.common.protocol.GenerationResponse;
 import org.junit.jupiter.api.Test;
 
 class GenerationGuardTest {
@@ -26,7 +26,7 @@ class GenerationGuardTest {
     private void peerReports(long generation) {
         guard.onPeerResponse(
                 new HostPort("127.0.0.1", 7101),
-                GenerationAnswer.newBuilder().setGeneration(generation).build());
+                GenerationResponse.newBuilder().setGeneration(generation).build());
     }
 
     @Test
