@@ -96,9 +96,9 @@ function act(one, reason) {
   const kind = ACTS[action];
   const fields = {
     // Without a typed name it mustn't become a failover, whatever has happened since the plan.
-    action: action === 'promote' && !dangerous(one) ? 'switchover' : action,
-    reason, by: me()?.name || 'console', group: about.group, member: about.member ?? successor(one), site: about.site && {name: about.site},
-    onEpoch: kind.onEpoch ? epoch : 0, acceptDataLoss: lossAt > 0, ...kind.more?.(about, values)};
+    command: action === 'promote' && !dangerous(one) ? 'switchover' : action,
+    reason, actor: me()?.name || 'console', group: about.group, member: about.member ?? successor(one), site: about.site && {name: about.site},
+    expectedEpoch: kind.expectedEpoch ? epoch : 0, acceptDataLoss: lossAt > 0, ...kind.more?.(about, values)};
   // The masters reject fields that this action doesn't have, so empty ones are left out.
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value));
 }
@@ -135,7 +135,7 @@ function verdict(one) {
 /** Keeps the plan of a switch up to date. If the group has switched meanwhile, what was agreed to is void. @param {Open} one */
 function replan(one) {
   const kind = ACTS[one.action];
-  const now = kind.onEpoch && picture().data?.groups.find(group => group.name === one.about.group);
+  const now = kind.expectedEpoch && picture().data?.groups.find(group => group.name === one.about.group);
   if (now && now.epoch > one.epoch) {
     Object.assign(one, {epoch: now.epoch, moved: true, lossAt: 0});
     Object.assign(one.values, {typed: '', reason: ''});

@@ -8,7 +8,7 @@ import {count, moment, problems, table, waiting} from './words.js';
 
 /** What a new group begins with. */
 const SAMPLE = {ttlSeconds: 5, mode: 'all', minHealthy: 1,
-  check: {kind: 'tcp', port: 80, path: '', host: '', expectedStatus: 0, expectedBody: '', trusted: false, intervalMillis: 1_000, timeoutMillis: 500, rise: 2, fall: 2},
+  check: {kind: 'tcp', port: 80, path: '', host: '', expectedStatus: 0, expectedBody: '', verifyCertificate: false, intervalMillis: 1_000, timeoutMillis: 500, rise: 2, fall: 2},
   loads: {}, endpoints: {'web-1': {address: '192.0.2.1', site: '', weight: 1, order: 0, capacity: 0}}};
 
 /** @param {string} name @param {any} settings @param {string} title */
@@ -25,7 +25,7 @@ function one(group) {
     return [each.name, each.address, each.site, html`<span class="state ${each.health === 'unhealthy' ? 'down' : ''}">${each.health === 'unhealthy' ? '✕ ' : ''}${each.health}</span>`,
       each.sinceMillis ? moment(each.sinceMillis, 'day') : '–', percent(each.sharePerMille), ...regions.map(region => percent(group.shares[region][each.name] ?? 0)),
       html`${each.byHand ? html`<b>${each.byHand}</b> by ${each.by}: ${each.reason}. ` : nothing}${each.findings.map(found => `${found.master}: ${found.says}${found.detail ? `, ${found.detail}` : ''}`).join('; ') || each.why}`,
-      each.byHand ? button(each.byHand === 'drained' ? 'undrain-endpoint' : 'release-endpoint', about) : html`${button('drain-endpoint', about)}${button('hold-endpoint', about)}`];
+      each.byHand ? button(each.byHand === 'drained' ? 'undrain-endpoint' : 'clear-endpoint-override', about) : html`${button('drain-endpoint', about)}${button('override-endpoint', about)}`];
   };
   return html`<div class="title"><h2>${group.name}</h2><p class="acts">${set(group.name, group.settings, 'Change')}${button('remove-endpoints', {group: group.name}, 'Remove')}</p></div>
     ${table(group.name, ['Endpoint', 'Address', 'Site', 'Health', 'Since (UTC)', '#Share', ...regions.map(region => `#Of ${region}`), '~What the masters find', 'Acts'], group.endpoints.map(row))}

@@ -89,8 +89,8 @@ function settings({name, settings: {policy, classes}, durability}) {
   const about = {group: name};
   const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills};
   return html`<h2>Settings</h2><p>${durability}; priority ${policy.priority}; drills: ${policy.drills}</p>
-    ${classes?.length ? table('Traffic classes', ['Traffic class', 'Leads to', 'Acts'], classes.map(each => [each.name, each.pins.join(', ') || each.follows, button('remove-class', {...about, name: each.name})])) : nothing}
-    <p class="acts">${button('set-policy', {...about, values})}${button('set-class', about)}${button('forget-group', about)}</p>`;
+    ${classes?.length ? table('Traffic classes', ['Traffic class', 'Leads to', 'Acts'], classes.map(each => [each.name, each.pins.join(', ') || each.target, button('remove-traffic-class', {...about, name: each.name})])) : nothing}
+    <p class="acts">${button('set-policy', {...about, values})}${button('set-traffic-class', about)}${button('delete-group', about)}</p>`;
 }
 
 /** @param {string} name @param {any} log */
@@ -126,7 +126,7 @@ export function group(name) {
     ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
     ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}
     ${problems(one.problems, each => remedyButton(each, one.epoch))}
-    ${one.epoch ? acts(one) : one.expected ? html`<p class="acts">${button('forget-group', {group: name})}</p>` : nothing}
+    ${one.epoch ? acts(one) : one.expected ? html`<p class="acts">${button('delete-group', {group: name})}</p>` : nothing}
     ${one.members.length ? html`<div class="wide" tabindex="0" role="region" aria-label="Topology">${topology(one.members)}</div>` : nothing}
     ${members(one)}
     <div class="two">

@@ -62,7 +62,7 @@ export function site(name) {
       <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${having('moving')} on the move</p>
       <p class="soft">It goes on when you leave this page.</p>` : html`<h2>An evacuation, if it began now</h2>${sitePlan(asked.data, 'here')}`}
     <p class="acts">${['leaving', 'returning'].includes(evacuation?.stage) ? atOnce('stop-evacuation', about, 'stopped in the console') : button('evacuate', about)}
-      ${evacuation ? html`${button('return', about)}${button('end-evacuation', about)}` : nothing}${button(pause ? 'resume' : 'pause', about)}${links(about)}</p>
+      ${evacuation ? html`${button('failback', about)}${button('end-evacuation', about)}` : nothing}${button(pause ? 'resume' : 'pause', about)}${links(about)}</p>
     ${moves.length ? table('Groups', ['Group', '#Priority', 'Primary', 'Is', 'Would go to', "~Can't, because"],
       sorted.slice(0, MOST_ROWS).map(move => [groupLink(move.group), move.priority, move.primary, move.state, move.to ? `${move.to}, ${move.toSite}` : '–', move.problem])) : nothing}
     ${leftOut(moves.length, 'the fleet, filtered by this site, has all')}`;

@@ -6,7 +6,7 @@ import {give} from './app.js';
 import {csv, saveButton} from './share.js';
 import {OUTAGE_HEADS, count, given, groupLink, groupPath, iso, moment, outageCells, outageText, table} from './words.js';
 
-const FILTERS = {group: 'Group', member: 'Member', by: 'By (rule or operator)', kind: 'How'};
+const FILTERS = {group: 'Group', member: 'Member', actor: 'By (rule or operator)', kind: 'How'};
 const TIMES = {since: 'Since (UTC)', until: 'Until (UTC)'};
 const MOST_SWITCHES = 500;
 const MOST_EVENTS = 20;

@@ -85,7 +85,7 @@ final class ClassCommand extends ParentCommand {
                     rule.follow == null ? "members" : rule.follow,
                     pins.stream().map(String::strip).toList(),
                     fallback == null ? "" : fallback);
-            send(client, new AdminCommand.SetClass(group, spec, user(), reason()));
+            send(client, new AdminCommand.SetTrafficClass(group, spec, user(), reason()));
             return ExitCode.OK;
         }
     }
@@ -101,7 +101,7 @@ final class ClassCommand extends ParentCommand {
         @Override
         int run(AdminClient client) throws CliException {
             TrafficClassSpec spec = new TrafficClassSpec(name, "", List.of(), "");
-            send(client, new AdminCommand.RemoveClass(group, spec, user(), reason()));
+            send(client, new AdminCommand.RemoveTrafficClass(group, spec, user(), reason()));
             return ExitCode.OK;
         }
     }

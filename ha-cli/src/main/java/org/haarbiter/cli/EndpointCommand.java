@@ -271,9 +271,11 @@ final class EndpointCommand extends ParentCommand {
         CommandFactory commandFactory() {
             OverrideOptions options = overrideOptions;
             if (options == null) {
-                return AdminCommand.HoldEndpoint::new;
+                return AdminCommand.OverrideEndpoint::new;
             }
-            return options.in && !options.out ? AdminCommand.HoldEndpointIn::new : AdminCommand.HoldEndpointOut::new;
+            return options.in && !options.out
+                    ? AdminCommand.OverrideEndpointUp::new
+                    : AdminCommand.OverrideEndpointDown::new;
         }
     }
 
@@ -281,7 +283,7 @@ final class EndpointCommand extends ParentCommand {
     static final class ClearOverride extends SingleEndpointCommand {
         @Override
         CommandFactory commandFactory() {
-            return AdminCommand.ReleaseEndpoint::new;
+            return AdminCommand.ClearEndpointOverride::new;
         }
     }
 }

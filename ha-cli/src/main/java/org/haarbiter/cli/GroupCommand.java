@@ -136,7 +136,7 @@ final class GroupCommand extends ParentCommand {
                             > 0) {
                 confirm("The arbiter forgets " + group + " with all its members, and its DNS names go.", group);
             }
-            send(client, new AdminCommand.ForgetGroup(group, user(), reason()));
+            send(client, new AdminCommand.DeleteGroup(group, user(), reason()));
             return ExitCode.OK;
         }
     }

@@ -52,10 +52,7 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                         currentPolicy.maxLagTransactions(),
                         desiredPolicy.maxLagTransactions()),
                 diffField(
-                        lines,
-                        "on-no-acknowledger",
-                        currentPolicy.onNoAcknowledger(),
-                        desiredPolicy.onNoAcknowledger()),
+                        lines, "on-no-acknowledger", currentPolicy.onNoSyncReplica(), desiredPolicy.onNoSyncReplica()),
                 diffField(lines, "priority", currentPolicy.priority(), desiredPolicy.priority()),
                 diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()));
         List<TrafficClassSpec> upserted = new ArrayList<>();
@@ -104,9 +101,9 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
             return "";
         }
         if (rule.pins().isEmpty()) {
-            return "follows " + rule.follows();
+            return "follows " + rule.target();
         }
         return "pinned to " + String.join(", ", rule.pins())
-                + (rule.fallBack().equals("none") ? "" : ", falls back to " + rule.fallBack());
+                + (rule.fallback().equals("none") ? "" : ", falls back to " + rule.fallback());
     }
 }

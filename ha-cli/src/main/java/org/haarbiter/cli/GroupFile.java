@@ -93,7 +93,7 @@ final class GroupFile {
         putIfNotNull(group, "durability", policy.durability());
         putIfNotNull(group, "max-lag-millis", policy.maxLagMillis());
         putIfNotNull(group, "max-lag-transactions", policy.maxLagTransactions());
-        putIfNotNull(group, "on-no-acknowledger", policy.onNoAcknowledger());
+        putIfNotNull(group, "on-no-acknowledger", policy.onNoSyncReplica());
         putIfNotNull(group, "priority", policy.priority());
         putIfNotNull(group, "drills", policy.drills());
         Map<String, Object> classes = new LinkedHashMap<>();
@@ -101,8 +101,8 @@ final class GroupFile {
             classes.put(
                     spec.name(),
                     spec.pins().isEmpty()
-                            ? Map.of("follow", spec.follows())
-                            : new TreeMap<>(Map.of("pin", spec.pins(), "fall-back", spec.fallBack())));
+                            ? Map.of("follow", spec.target())
+                            : new TreeMap<>(Map.of("pin", spec.pins(), "fall-back", spec.fallback())));
         }
         group.put("classes", classes);
         return YamlText.of(Map.of("groups", Map.of(name, group)));
@@ -151,7 +151,7 @@ final class GroupFile {
                 number(section, "max-lag-transactions", defaults.maxLagTransactions()),
                 section.has("on-no-acknowledger")
                         ? lowerCaseName(section.oneOf("on-no-acknowledger", OnNoSyncReplica.class))
-                        : defaults.onNoAcknowledger(),
+                        : defaults.onNoSyncReplica(),
                 section.has("priority")
                         ? Long.valueOf(section.longAt("priority", 1, LOWEST_PRIORITY))
                         : defaults.priority(),

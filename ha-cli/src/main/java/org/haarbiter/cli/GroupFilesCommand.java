@@ -105,11 +105,11 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         }
         // Those that go first: a group may have no room for both.
         for (String name : difference.removed()) {
-            commands.add(
-                    new AdminCommand.RemoveClass(group, new TrafficClassSpec(name, "", List.of(), ""), user, reason));
+            commands.add(new AdminCommand.RemoveTrafficClass(
+                    group, new TrafficClassSpec(name, "", List.of(), ""), user, reason));
         }
         for (TrafficClassSpec spec : difference.upserted()) {
-            commands.add(new AdminCommand.SetClass(group, spec, user, reason));
+            commands.add(new AdminCommand.SetTrafficClass(group, spec, user, reason));
         }
         for (AdminCommand command : commands) {
             CommandResponse response = submit(client, command);

@@ -112,7 +112,7 @@ final class GroupMoveCommand extends MutatingCommand {
                 view.members().stream().map(member -> member.place().address()).toList();
         GroupRegistration expected =
                 new GroupRegistration(view.engine(), view.promise().positionKind(), addresses);
-        sendToTarget(target, new AdminCommand.ExpectGroup(group, expected, settings.policy(), user(), reason()));
+        sendToTarget(target, new AdminCommand.RegisterGroup(group, expected, settings.policy(), user(), reason()));
         awaitAdoptable(target);
         List<TrafficClassSpec> classes = settings.classes() == null ? List.of() : settings.classes();
         CommandResult releaseResult;
@@ -143,7 +143,7 @@ final class GroupMoveCommand extends MutatingCommand {
         int code = ExitCode.OK;
         for (TrafficClassSpec spec : classes) {
             try {
-                sendToTarget(target, new AdminCommand.SetClass(group, spec, user(), reason()));
+                sendToTarget(target, new AdminCommand.SetTrafficClass(group, spec, user(), reason()));
             } catch (CliException e) {
                 hactl().context()
                         .err()

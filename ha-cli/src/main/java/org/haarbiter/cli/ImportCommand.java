@@ -244,7 +244,7 @@ final class ImportCommand extends ParentCommand {
                 if (group.importable()) {
                     CommandResponse response = submit(
                             client,
-                            new AdminCommand.ExpectGroup(
+                            new AdminCommand.RegisterGroup(
                                     group.name(),
                                     group.expected(),
                                     group.policy(),

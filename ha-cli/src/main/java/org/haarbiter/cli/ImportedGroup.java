@@ -342,7 +342,7 @@ record ImportedGroup(
         appendSetting(text, "durability", policy.durability());
         appendSetting(text, "max-lag-millis", policy.maxLagMillis());
         appendSetting(text, "max-lag-transactions", policy.maxLagTransactions());
-        appendSetting(text, "on-no-acknowledger", policy.onNoAcknowledger());
+        appendSetting(text, "on-no-acknowledger", policy.onNoSyncReplica());
         appendSetting(text, "priority", policy.priority());
         appendSetting(text, "drills", policy.drills());
         text.append("# what isn't said is as the section 'redis:' of the masters' settings has it\n");

@@ -121,7 +121,7 @@ final class LogCommand extends ArbiterCommand {
                         ? ""
                         : "&until=" + (System.currentTimeMillis() - DurationParser.parseMillis("--until", until)))
                 + parameter("kind", kind)
-                + parameter("by", actor)
+                + parameter("actor", actor)
                 + parameter("member", member);
         return show(client, path, AuditLogView.class, this::print);
     }

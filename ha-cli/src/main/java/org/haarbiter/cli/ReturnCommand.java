@@ -26,7 +26,7 @@ final class ReturnCommand extends RelocationCommand {
 
     @Override
     CommandFactory commandFactory() {
-        return AdminCommand.Return::new;
+        return AdminCommand.Failback::new;
     }
 
     @Override

@@ -760,10 +760,10 @@ class HactlTest {
                 .contains("no member 'db-9' in group 'orders' (known: db-1, db-2, db-3)");
         assertThat(hactl("class", "set", "orders", "marketing", "--follow", "clients", REASON)
                         .err())
-                .contains("follows: 'clients' (must be one of primary, replicas, members)");
+                .contains("target: 'clients' (must be one of primary, replicas, members)");
         assertThat(hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "all", REASON)
                         .err())
-                .contains("fallBack: 'all' (must be one of none, replicas, any)");
+                .contains("fallback: 'all' (must be one of none, replicas, any)");
         assertThat(hactl("class", "set", "orders", "for_sale", "--pin", "db-3", REASON)
                         .err())
                 .contains("trafficClass: name: 'for_sale'");
@@ -1022,7 +1022,7 @@ class HactlTest {
 
     @Test
     void serverRejectsCrossSiteAndMalformedRequests() throws IOException, InterruptedException {
-        String command = "{\"action\":\"pause\",\"by\":\"x\",\"reason\":\"y\"}";
+        String command = "{\"command\":\"pause\",\"actor\":\"x\",\"reason\":\"y\"}";
 
         assertThat(send("POST", "/v1/commands", command).body()).contains("needs the header X-HA-Arbiter");
         assertThat(send("POST", "/v1/commands", command, "X-HA-Arbiter", "1", "Origin", "http://evil.test")
@@ -1033,7 +1033,7 @@ class HactlTest {
                 .as("from the console")
                 .isEqualTo(200);
         assertThat(hactl("resume", "--fleet", REASON).code()).isZero();
-        assertThat(send("POST", "/v1/commands", command.replace("by", "yb"), "X-HA-Arbiter", "1")
+        assertThat(send("POST", "/v1/commands", command.replace("actor", "yb"), "X-HA-Arbiter", "1")
                         .body())
                 .contains("unknown field 'yb'");
         assertThat(send("POST", "/v1/commands", "[", "X-HA-Arbiter", "1").statusCode())
@@ -1041,7 +1041,7 @@ class HactlTest {
         assertThat(send("POST", "/v1/commands", " ".repeat(20_000), "X-HA-Arbiter", "1")
                         .body())
                 .contains("16384 bytes");
-        assertThat(send("POST", "/v1/commands", "{\"action\":\"pause\",\"by\":\"x\"}", "X-HA-Arbiter", "1")
+        assertThat(send("POST", "/v1/commands", "{\"command\":\"pause\",\"actor\":\"x\"}", "X-HA-Arbiter", "1")
                         .body())
                 .contains("reason: missing (pause needs it)");
         assertThat(send("POST", "/v1/status", "").statusCode()).isEqualTo(405);
@@ -1071,7 +1071,7 @@ class HactlTest {
 
     @Test
     void planEndpointValidatesCommandWithoutRunningIt() throws IOException, InterruptedException {
-        String pause = "{\"action\":\"pause\",\"group\":\"orders\",\"by\":\"me\",\"reason\":\"work\"}";
+        String pause = "{\"command\":\"pause\",\"group\":\"orders\",\"actor\":\"me\",\"reason\":\"work\"}";
         assertThat(send("POST", "/v1/plans", pause, "X-HA-Arbiter", "1").body())
                 .contains("\"accepted\":true", "paused");
         assertThat(send("POST", "/v1/plans", pause.replace("pause", "resume"), "X-HA-Arbiter", "1")

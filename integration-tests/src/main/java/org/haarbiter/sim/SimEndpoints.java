@@ -104,7 +104,7 @@ final class SimEndpoints {
                 CheckedEndpoint.ManualOverride manual = entry.state().override();
                 if (manual != null) {
                     boolean drained = manual.mode() == CheckedEndpoint.OverrideMode.DRAINED;
-                    override(endpoint, drained ? Command.EndpointAction.UNDRAIN : Command.EndpointAction.RELEASE);
+                    override(endpoint, drained ? Command.EndpointAction.UNDRAIN : Command.EndpointAction.CLEAR);
                 }
             });
             return;

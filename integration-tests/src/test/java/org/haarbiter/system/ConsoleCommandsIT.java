@@ -178,14 +178,14 @@ class ConsoleCommandsIT {
     private void runAdminSetupCommands(int port) {
         navigate(GROUP_PAGE);
         runCommand("set-policy", "", "drills", "kill");
-        runCommand("set-class", "", "name", "reports");
+        runCommand("set-traffic-class", "", "name", "reports");
         navigate("/dns");
         runCommand("set-records", "", "name", "www", "lines", "192.0.2.7");
         browser.await("main", "192.0.2.7");
         navigate("/endpoints");
         runCommand("set-endpoints", "", "name", "web", "json", """
         {"ttlSeconds":5,"mode":"all","minHealthy":0,"loads":{},"check":{"kind":"tcp","port":%d,"path":"","host":"","expectedStatus":0,\
-        "expectedBody":"","trusted":false,"intervalMillis":2000,"timeoutMillis":1500,"rise":1,"fall":3},"endpoints":{\
+        "expectedBody":"","verifyCertificate":false,"intervalMillis":2000,"timeoutMillis":1500,"rise":1,"fall":3},"endpoints":{\
         "a":{"address":"127.0.0.1","site":"","weight":1,"order":0,"capacity":0},"b":{"address":"127.0.0.2","site":"","weight":1,"order":0,"capacity":0}}}""".formatted(port));
         browser.await("main", "127.0.0.2");
         for (String view : Browser.VIEWS) {
@@ -224,7 +224,7 @@ class ConsoleCommandsIT {
         AdminServer.requiredRoles().forEach((action, requiredRole) -> {
             if (requiredRole.compareTo(role) > 0) {
                 assertThat(browser.run(
-                                "return import('/console/answers.js').then(its => its.request('/v1/commands', {action: arguments[0]})).then(answer => answer.status)",
+                                "return import('/console/answers.js').then(its => its.request('/v1/commands', {command: arguments[0]})).then(answer => answer.status)",
                                 action))
                         .as("%s as %s", action, role)
                         .isEqualTo(403L);
@@ -267,11 +267,11 @@ class ConsoleCommandsIT {
         browser.type("#typed", "orders");
         browser.await("the button", () -> browser.isEnabled(".go"));
         browser.assertUsable("a dialog");
-        assertThat(submitViaApi("{action: 'fence', group: 'orders', member: 'orders-west', onEpoch: 2}"))
+        assertThat(submitViaApi("{command: 'fence', group: 'orders', member: 'orders-west', expectedEpoch: 2}"))
                 .contains("it was planned at epoch 2");
         browser.await(
                 "another's switch",
-                () -> submitViaApi("{action: 'switchover', group: 'orders'}").contains("begins"));
+                () -> submitViaApi("{command: 'switchover', group: 'orders'}").contains("begins"));
         browser.await(".dialog", "The group has switched since you opened this");
         assertThat(browser.isEnabled(".go")).isFalse();
         browser.press(Keys.ESCAPE);
@@ -281,7 +281,7 @@ class ConsoleCommandsIT {
     /** An act beside the dialog, as another operator's would be. Its plan is asked first, since a refusal would stand in the browser's console. */
     private String submitViaApi(String commandJson) {
         return String.valueOf(browser.run("""
-        const act = {...%s, by: 'another', reason: 'meanwhile'};
+        const act = {...%s, actor: 'another', reason: 'meanwhile'};
         return import('/console/answers.js').then(async its => {
           const plan = await (await its.request('/v1/plans', act)).json();
           return plan.accepted ? (await (await its.request('/v1/commands', act)).json()).sentence : plan.sentence;
@@ -355,9 +355,9 @@ class ConsoleCommandsIT {
         browser.assertUsable("a site");
         browser.click("[data-act=stop-evacuation]");
         awaitCompletion("stop-evacuation");
-        runCommand("return", "");
+        runCommand("failback", "");
         browser.await(
-                "the groups' return", () -> browser.text("[data-act=return]").isEmpty());
+                "the groups' return", () -> browser.text("[data-act=failback]").isEmpty());
         runCommand("evacuate", "");
         browser.await("main", "All its groups have left");
         runCommand("end-evacuation", "");
@@ -366,8 +366,8 @@ class ConsoleCommandsIT {
         navigate("/endpoints");
         runCommand("drain-endpoint", "b");
         runCommand("undrain-endpoint", "b");
-        runCommand("hold-endpoint", "a");
-        runCommand("release-endpoint", "a");
+        runCommand("override-endpoint", "a");
+        runCommand("clear-endpoint-override", "a");
     }
 
     private void runAdminRemovalCommands() throws IOException {
@@ -376,7 +376,7 @@ class ConsoleCommandsIT {
         navigate("/dns");
         runCommand("remove-records", "");
         navigate(GROUP_PAGE);
-        runCommand("remove-class", "");
+        runCommand("remove-traffic-class", "");
         navigate("/groups/old");
         awaitHealthy();
         Objects.requireNonNull(agents.remove("old-north")).close();
@@ -392,7 +392,7 @@ class ConsoleCommandsIT {
         runCommand("remove-member", "old-north");
         List.of("old-south", "old-west")
                 .forEach(name -> Objects.requireNonNull(agents.remove(name)).close());
-        runCommand("forget-group", "");
+        runCommand("delete-group", "");
         browser.await("h1", "old was forgotten");
         assertThat(browser.consoleErrors()).allMatch(message -> message.matches(".* 40[134] .*"));
         navigate("/masters");

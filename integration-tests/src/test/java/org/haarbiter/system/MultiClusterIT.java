@@ -162,7 +162,7 @@ class MultiClusterIT {
         assertThat(List.of(
                         west.command(
                                 new AdminCommand.ReserveGroup(TestCluster.GROUP, "east", view.epoch(), "ann", "back")),
-                        west.command(new AdminCommand.ExpectGroup(
+                        west.command(new AdminCommand.RegisterGroup(
                                 TestCluster.GROUP,
                                 new GroupRegistration(
                                         view.engine(), view.promise().positionKind(), addresses),

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface AdminCommand {
     /** The requester, {@code user@host}. */
-    String by();
+    String actor();
 
     /** The reason for the act; never blank. */
     String reason();
@@ -21,117 +21,130 @@ public sealed interface AdminCommand {
      * Make a member the primary.
      *
      * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
-     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record Promote(String group, String member, boolean acceptDataLoss, long onEpoch, String by, String reason)
+    record Promote(String group, String member, boolean acceptDataLoss, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
     /**
      * Move the primary of a healthy group.
      *
      * @param member the member that takes over; null for the best candidate
-     * @param onEpoch refuse the switch unless the group is at this epoch; 0 for any
-     * @param atWallMillis the time of the switch; 0 for now
+     * @param expectedEpoch refuse the switch unless the group is at this epoch; 0 for any
+     * @param scheduledAtMillis the time of the switch; 0 for now
      */
-    record Switchover(String group, @Nullable String member, long onEpoch, long atWallMillis, String by, String reason)
+    record Switchover(
+            String group,
+            @Nullable String member,
+            long expectedEpoch,
+            long scheduledAtMillis,
+            String actor,
+            String reason)
             implements AdminCommand {}
 
     /** Cancel the scheduled switch. */
-    record CancelSwitchover(String group, String by, String reason) implements AdminCommand {}
+    record CancelSwitchover(String group, String actor, String reason) implements AdminCommand {}
 
     /**
      * Replace the primary now, as if it were lost.
      *
      * @param member the member that takes over; null for the best candidate
      * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
-     * @param onEpoch refuse the failover unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the failover unless the group is at this epoch; 0 for any
      */
     record Failover(
-            String group, @Nullable String member, boolean acceptDataLoss, long onEpoch, String by, String reason)
+            String group,
+            @Nullable String member,
+            boolean acceptDataLoss,
+            long expectedEpoch,
+            String actor,
+            String reason)
             implements AdminCommand {}
 
     /** Let another member take over from this member. */
-    record Demote(String group, String member, String by, String reason) implements AdminCommand {}
+    record Demote(String group, String member, String actor, String reason) implements AdminCommand {}
 
     /** Prove that the group can switch, by a planned switch. */
-    record Drill(String group, String by, String reason) implements AdminCommand {}
+    record Drill(String group, String actor, String reason) implements AdminCommand {}
 
     /**
      * Prove that the group can switch, by killing the primary's server.
      *
-     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record DrillKill(String group, long onEpoch, String by, String reason) implements AdminCommand {}
+    record DrillKill(String group, long expectedEpoch, String actor, String reason) implements AdminCommand {}
 
     /**
      * Take a replica out of service.
      *
-     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record Fence(String group, String member, long onEpoch, String by, String reason) implements AdminCommand {}
+    record Fence(String group, String member, long expectedEpoch, String actor, String reason)
+            implements AdminCommand {}
 
     /** Put a fenced replica back into service. */
-    record Unfence(String group, String member, String by, String reason) implements AdminCommand {}
+    record Unfence(String group, String member, String actor, String reason) implements AdminCommand {}
 
     /**
      * Replace a member's data by a copy.
      *
      * @param donor the member to copy from; null for the best
-     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record Rebuild(String group, String member, @Nullable String donor, long onEpoch, String by, String reason)
+    record Rebuild(String group, String member, @Nullable String donor, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
     /** Acknowledge the failovers of a group. */
-    record Ack(String group, String by, String reason) implements AdminCommand {}
+    record Ack(String group, String actor, String reason) implements AdminCommand {}
 
     /**
      * Write the reason into the switch log, and change nothing.
      *
      * @param epoch the switch that the note is about; 0 for the newest
      */
-    record Note(String group, long epoch, String by, String reason) implements AdminCommand {}
+    record Note(String group, long epoch, String actor, String reason) implements AdminCommand {}
 
     /**
      * Stop everything automatic: for a group, a data centre, or the whole fleet where neither is given.
      *
-     * @param forMillis the longest duration of the pause; 0 until somebody ends it
+     * @param durationMillis the longest duration of the pause; 0 until somebody ends it
      */
-    record Pause(@Nullable String group, @Nullable SiteSpec site, long forMillis, String by, String reason)
+    record Pause(@Nullable String group, @Nullable SiteSpec site, long durationMillis, String actor, String reason)
             implements AdminCommand {}
 
     /** End the pause of a group, a data centre, or the whole fleet. */
-    record Resume(@Nullable String group, @Nullable SiteSpec site, String by, String reason) implements AdminCommand {}
+    record Resume(@Nullable String group, @Nullable SiteSpec site, String actor, String reason)
+            implements AdminCommand {}
 
     /**
      * Begin a downtime, to work on a replica.
      *
-     * @param forMillis the longest duration of the downtime
+     * @param durationMillis the longest duration of the downtime
      */
-    record StartDowntime(String group, String member, long forMillis, String by, String reason)
+    record StartDowntime(String group, String member, long durationMillis, String actor, String reason)
             implements AdminCommand {}
 
     /** End a replica's downtime. */
-    record EndDowntime(String group, String member, String by, String reason) implements AdminCommand {}
+    record EndDowntime(String group, String member, String actor, String reason) implements AdminCommand {}
 
     /** Move the primaries of a data centre elsewhere. */
-    record Evacuate(SiteSpec site, String by, String reason) implements AdminCommand {}
+    record Evacuate(SiteSpec site, String actor, String reason) implements AdminCommand {}
 
     /** Stop an evacuation or a return: move no further group. */
-    record StopEvacuation(SiteSpec site, String by, String reason) implements AdminCommand {}
+    record StopEvacuation(SiteSpec site, String actor, String reason) implements AdminCommand {}
 
     /** Move the primaries back to an evacuated data centre. */
-    record Return(SiteSpec site, String by, String reason) implements AdminCommand {}
+    record Failback(SiteSpec site, String actor, String reason) implements AdminCommand {}
 
     /** End an evacuation, and leave the primaries where they are. */
-    record EndEvacuation(SiteSpec site, String by, String reason) implements AdminCommand {}
+    record EndEvacuation(SiteSpec site, String actor, String reason) implements AdminCommand {}
 
     /**
      * Read all DNS records back and write what differs.
      *
      * @param group null for all groups
      */
-    record RepairDns(@Nullable String group, String by, String reason) implements AdminCommand {}
+    record RepairDns(@Nullable String group, String actor, String reason) implements AdminCommand {}
 
     /** An act on one endpoint, which is the {@code member} of a group of endpoints. */
     sealed interface EndpointScoped extends AdminCommand {
@@ -143,40 +156,40 @@ public sealed interface AdminCommand {
     }
 
     /** Send no clients to an endpoint. */
-    record DrainEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+    record DrainEndpoint(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /** End the draining of an endpoint. */
-    record UndrainEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+    record UndrainEndpoint(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /** Leave an endpoint in or out, as it is now, whatever the checks find. */
-    record HoldEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+    record OverrideEndpoint(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /** Take an endpoint in, and leave it in. */
-    record HoldEndpointIn(String group, String member, String by, String reason) implements EndpointScoped {}
+    record OverrideEndpointUp(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /** Take an endpoint out, and leave it out. */
-    record HoldEndpointOut(String group, String member, String by, String reason) implements EndpointScoped {}
+    record OverrideEndpointDown(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /** End any of the three kinds of hold on an endpoint. */
-    record ReleaseEndpoint(String group, String member, String by, String reason) implements EndpointScoped {}
+    record ClearEndpointOverride(String group, String member, String actor, String reason) implements EndpointScoped {}
 
     /** Change a group's policy. */
-    record SetPolicy(String group, PolicyPatch policy, String by, String reason) implements AdminOnly {}
+    record SetPolicy(String group, PolicyPatch policy, String actor, String reason) implements AdminOnly {}
 
     /**
      * Announce a group whose agents are still to report.
      *
      * @param policy the differences from the default policy of such groups; null for none
      */
-    record ExpectGroup(
+    record RegisterGroup(
             String group,
-            GroupRegistration expected,
+            GroupRegistration registration,
             @Nullable PolicyPatch policy,
-            String by,
+            String actor,
             String reason) implements AdminOnly {}
 
     /** Forget a group that is gone for good, or expect it no more. */
-    record ForgetGroup(String group, String by, String reason) implements AdminOnly {}
+    record DeleteGroup(String group, String actor, String reason) implements AdminOnly {}
 
     /**
      * The first step of a group's move to this cluster: neither adopt it nor answer its agents.
@@ -184,32 +197,34 @@ public sealed interface AdminCommand {
      * @param from the cluster that has it
      * @param epoch its epoch there
      */
-    record ReserveGroup(String group, String from, long epoch, String by, String reason) implements AdminOnly {}
+    record ReserveGroup(String group, String from, long epoch, String actor, String reason) implements AdminOnly {}
 
     /**
      * The second step of a group's move, in the cluster that has it: give it up, and leave its DNS names as they are.
      *
      * @param to the cluster that is to take it over
-     * @param onEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
      */
-    record ReleaseGroup(String group, String to, long onEpoch, String by, String reason) implements AdminOnly {}
+    record ReleaseGroup(String group, String to, long expectedEpoch, String actor, String reason)
+            implements AdminOnly {}
 
     /**
      * The last step of a group's move to this cluster. The sender vouches that the other cluster has released it.
      *
-     * @param anyway go on even if the group can't be adopted at once
+     * @param force go on even if the group can't be adopted at once
      */
-    record TakeOverGroup(String group, boolean anyway, String by, String reason) implements AdminOnly {}
+    record TakeOverGroup(String group, boolean force, String actor, String reason) implements AdminOnly {}
 
     /** Forget a replica that is gone for good. */
-    record RemoveMember(String group, String member, String by, String reason) implements AdminOnly {}
+    record RemoveMember(String group, String member, String actor, String reason) implements AdminOnly {}
 
     /**
      * Record new addresses of a group's members, all or none. Rejected unless each old address is in the log and each new one is reported.
      *
      * @param changes at least one, and at most one for each member
      */
-    record ConfirmAddresses(String group, List<AddressChange> changes, String by, String reason) implements AdminOnly {
+    record ConfirmAddresses(String group, List<AddressChange> changes, String actor, String reason)
+            implements AdminOnly {
         /** Copies the list. */
         public ConfirmAddresses {
             changes = List.copyOf(changes);
@@ -217,22 +232,24 @@ public sealed interface AdminCommand {
     }
 
     /** Set a traffic class. */
-    record SetClass(String group, TrafficClassSpec trafficClass, String by, String reason) implements AdminOnly {}
+    record SetTrafficClass(String group, TrafficClassSpec trafficClass, String actor, String reason)
+            implements AdminOnly {}
 
     /** Remove the traffic class of this name. */
-    record RemoveClass(String group, TrafficClassSpec trafficClass, String by, String reason) implements AdminOnly {}
+    record RemoveTrafficClass(String group, TrafficClassSpec trafficClass, String actor, String reason)
+            implements AdminOnly {}
 
     /** Set the DNS records of a name and type. */
-    record SetRecords(DnsRecordSpec records, String by, String reason) implements AdminOnly {}
+    record SetRecords(DnsRecordSpec records, String actor, String reason) implements AdminOnly {}
 
     /** Remove the DNS records of a name and type. */
-    record RemoveRecords(DnsRecordSpec records, String by, String reason) implements AdminOnly {}
+    record RemoveRecords(DnsRecordSpec records, String actor, String reason) implements AdminOnly {}
 
     /** Set a group of endpoints. */
-    record SetEndpoints(String group, EndpointGroupSpec endpoints, String by, String reason) implements AdminOnly {}
+    record SetEndpoints(String group, EndpointGroupSpec endpoints, String actor, String reason) implements AdminOnly {}
 
     /** Remove a group of endpoints. */
-    record RemoveEndpoints(String group, String by, String reason) implements AdminOnly {}
+    record RemoveEndpoints(String group, String actor, String reason) implements AdminOnly {}
 
     /** An act on one master, whose Raft address is the {@code member}. */
     sealed interface MasterScoped extends AdminOnly {
@@ -241,11 +258,11 @@ public sealed interface AdminCommand {
     }
 
     /** Let a master join the quorum. */
-    record AddMaster(String member, String by, String reason) implements MasterScoped {}
+    record AddMaster(String member, String actor, String reason) implements MasterScoped {}
 
     /** Let a master leave the quorum. */
-    record RemoveMaster(String member, String by, String reason) implements MasterScoped {}
+    record RemoveMaster(String member, String actor, String reason) implements MasterScoped {}
 
     /** Let this master lead. */
-    record TransferLeader(String member, String by, String reason) implements MasterScoped {}
+    record TransferLeader(String member, String actor, String reason) implements MasterScoped {}
 }

@@ -20,13 +20,13 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes acts as JSON. The object has the components of an {@link AdminCommand}, and the act's word as {@code action}. The word is
+ * Reads and writes acts as JSON. The object has the components of an {@link AdminCommand}, and the act's word as {@code command}. The word is
  * the record's name in lower case with hyphens. A field that is null, false, 0 or an empty text may be left out. An unknown
  * field is an error. Stateless.
  */
 public final class AdminCommandBinder {
     /** The field with the act's word. */
-    public static final String ACTION = "action";
+    public static final String ACTION = "command";
 
     private static final int MAX_TEXT_LENGTH = 1_000;
     private static final SortedMap<String, Class<? extends AdminCommand>> TYPES = collectTypes();

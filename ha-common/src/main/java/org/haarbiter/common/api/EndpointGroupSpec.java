@@ -39,7 +39,7 @@ public record EndpointGroupSpec(
      * @param host the Host header and the name that a TLS server is asked for; empty for the address
      * @param expectedStatus with HTTP and HTTPS, 100 to 599; 0 for any from 200 to 399
      * @param expectedBody with HTTP and HTTPS, a text that the first 64 kB of the answer must contain; empty for anything
-     * @param trusted with HTTPS and TLS, whether the certificate must be of an authority that the masters trust, and for {@code host}
+     * @param verifyCertificate with HTTPS and TLS, whether the certificate must be of an authority that the masters trust, and for {@code host}
      * @param intervalMillis 200 to 3600000
      * @param timeoutMillis the time limit of the whole check, 50 to the interval
      * @param rise the number of successes in a row that make the endpoint healthy, 1 to 100
@@ -53,7 +53,7 @@ public record EndpointGroupSpec(
             String host,
             int expectedStatus,
             String expectedBody,
-            boolean trusted,
+            boolean verifyCertificate,
             int intervalMillis,
             int timeoutMillis,
             int rise,

@@ -3,7 +3,7 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * A group whose agents are still to report, as {@code expect-group} announces it.
+ * A group whose agents are still to report, as {@code register-group} announces it.
  *
  * @param engine {@code mysql}, {@code mariadb} or {@code redis}: what its agents will say
  * @param positionKind how its positions compare: {@code mysql_gtid}, {@code mariadb_gtid} or {@code replication_offset}

@@ -26,7 +26,7 @@ class AdminCommandBinderTest {
         AdminCommand failover = new AdminCommand.Failover("shop", null, true, 7, "me@here", "a drill");
         assertThat(AdminCommandBinder.write(failover))
                 .hasToString(
-                        json("{'action':'failover','group':'shop','acceptDataLoss':true,'onEpoch':7,'by':'me@here',"
+                        json("{'command':'failover','group':'shop','acceptDataLoss':true,'expectedEpoch':7,'actor':'me@here',"
                                         + "'reason':'a drill'}")
                                 .toString());
         assertThat(AdminCommandBinder.read(AdminCommandBinder.write(failover))).isEqualTo(failover);
@@ -38,31 +38,33 @@ class AdminCommandBinderTest {
     @Test
     void rejectsUnknownFieldEvenIfEmpty() throws JsonProcessingException {
         assertRejected(
-                "{'action':'fence','group':'shop','member':'b','acceptDataLoss':false,'by':'me','reason':'work'}",
+                "{'command':'fence','group':'shop','member':'b','acceptDataLoss':false,'actor':'me','reason':'work'}",
                 "unknown field 'acceptDataLoss'");
     }
 
     @Test
     void rejectionNamesFieldAndExpectedValue() throws JsonProcessingException {
-        assertRejected("{'action':'fences'}", "action: 'fences' (must be one of ack, add-master, ");
-        assertRejected("{'action':'fence','group':'shop','by':'me','reason':'x'}", "member: missing (fence needs it)");
+        assertRejected("{'command':'fences'}", "command: 'fences' (must be one of ack, add-master, ");
         assertRejected(
-                "{'action':'fence','group':'shop','member':'b','by':'me','reason':'x','forMillis':5}",
-                "unknown field 'forMillis' (fence has group, member, onEpoch, by, reason)");
+                "{'command':'fence','group':'shop','actor':'me','reason':'x'}", "member: missing (fence needs it)");
         assertRejected(
-                "{'action':'promote','group':'shop','member':'b','acceptDataLoss':'yes','by':'me','reason':'x'}",
+                "{'command':'fence','group':'shop','member':'b','actor':'me','reason':'x','durationMillis':5}",
+                "unknown field 'durationMillis' (fence has group, member, expectedEpoch, actor, reason)");
+        assertRejected(
+                "{'command':'promote','group':'shop','member':'b','acceptDataLoss':'yes','actor':'me','reason':'x'}",
                 "acceptDataLoss: \"yes\" (must be true or false)");
         assertRejected(
-                "{'action':'pause','forMillis':-1,'by':'me','reason':'x'}",
-                "forMillis: -1 (must be a whole number, 0 or more)");
+                "{'command':'pause','durationMillis':-1,'actor':'me','reason':'x'}",
+                "durationMillis: -1 (must be a whole number, 0 or more)");
         assertRejected(
-                "{'action':'ack','group':'a\\u0007','by':'me','reason':'x'}", "group: must be at most 1000 characters");
-        assertRejected("{'action':'evacuate','by':'me','reason':'x'}", "site: missing (evacuate needs it)");
+                "{'command':'ack','group':'a\\u0007','actor':'me','reason':'x'}",
+                "group: must be at most 1000 characters");
+        assertRejected("{'command':'evacuate','actor':'me','reason':'x'}", "site: missing (evacuate needs it)");
         assertRejected(
-                "{'action':'set-endpoints','group':'web','endpoints':{'mode':'all'},'by':'me','reason':'x'}",
+                "{'command':'set-endpoints','group':'web','endpoints':{'mode':'all'},'actor':'me','reason':'x'}",
                 "endpoints: ttlSeconds: missing (set-endpoints needs it)");
         assertRejected(
-                "{'action':'set-policy','group':'shop','policy':{'lag':3},'by':'me','reason':'x'}",
+                "{'command':'set-policy','group':'shop','policy':{'lag':3},'actor':'me','reason':'x'}",
                 "policy: unknown field 'lag' (set-policy has durability, ");
     }
 }

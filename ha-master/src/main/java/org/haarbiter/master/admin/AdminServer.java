@@ -113,7 +113,7 @@ public final class AdminServer implements AutoCloseable {
             Map.entry("GET /v1/endpoints", "all groups of endpoints"),
             Map.entry("GET /v1/endpoints/NAME", "one of them, with what each master finds"),
             Map.entry(
-                    "GET /v1/log?group=NAME&epoch=E&limit=N&since=MILLIS&until=MILLIS&kind=KIND&by=WHO&member=NAME",
+                    "GET /v1/log?group=NAME&epoch=E&limit=N&since=MILLIS&until=MILLIS&kind=KIND&actor=NAME&member=NAME",
                     "the switch log"),
             Map.entry("GET /v1/report?since=MILLIS&group=NAME&site=NAME", "how available groups were"),
             Map.entry("GET /v1/masters", "the masters"),
@@ -339,7 +339,7 @@ public final class AdminServer implements AutoCloseable {
         if (segments.get(1).equals("log")) {
             checkParameters(
                     query,
-                    List.of("local", "group", "epoch", "limit", "since", "after", "until", "kind", "by", "member"));
+                    List.of("local", "group", "epoch", "limit", "since", "after", "until", "kind", "actor", "member"));
             long epoch = parseNumber(query, "epoch", 0, 0, Long.MAX_VALUE);
             String group = query.get("group");
             if (epoch > 0 && group == null) {
@@ -356,7 +356,7 @@ public final class AdminServer implements AutoCloseable {
                     after,
                     parseNumber(query, "until", Long.MAX_VALUE, 0, Long.MAX_VALUE),
                     query.get("kind"),
-                    query.get("by"),
+                    query.get("actor"),
                     query.get("member"));
             if (!logQuerySlots.tryAcquire(LOG_QUERY_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
                 throw new AdminException(
@@ -494,13 +494,13 @@ public final class AdminServer implements AutoCloseable {
     private CallerView callerView(Authorizer.Caller caller, boolean session) {
         TreeMap<String, String> requiredRoles = new TreeMap<>();
         requiredRoles().forEach((action, role) -> {
-            if (!caller.parseRole().covers(role)) {
+            if (!caller.role().covers(role)) {
                 requiredRoles.put(action, role.label());
             }
         });
         return new CallerView(
                 caller.name() == null ? "" : caller.name(),
-                caller.parseRole().label(),
+                caller.role().label(),
                 requiredRoles,
                 session,
                 consoleSettings.address(),
@@ -593,9 +593,9 @@ public final class AdminServer implements AutoCloseable {
                     caller,
                     requiredRole(AdminCommandBinder.commandType(request)),
                     request.path(AdminCommandBinder.ACTION).textValue());
-            JsonNode claimedName = request.path("by");
+            JsonNode claimedName = request.path("actor");
             return AdminCommandBinder.read(request.put(
-                    "by",
+                    "actor",
                     actorName(
                             caller,
                             claimedName.isTextual() ? claimedName.textValue().strip() : "")));

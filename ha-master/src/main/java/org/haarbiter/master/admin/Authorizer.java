@@ -25,9 +25,9 @@ public final class Authorizer {
      * The sender of a request.
      *
      * @param name the name that a certificate or a token proves; null if no proof is given or needed
-     * @param parseRole the caller's role
+     * @param role the caller's role
      */
-    public record Caller(@Nullable String name, AccessRole parseRole) {}
+    public record Caller(@Nullable String name, AccessRole role) {}
 
     private final boolean allowAll;
 
@@ -199,10 +199,10 @@ public final class Authorizer {
      * @throws AdminException if the role is too low; the message names the caller, the caller's role and the needed role
      */
     static void requireRole(Caller caller, AccessRole required, String operation) throws AdminException {
-        if (!caller.parseRole().covers(required)) {
+        if (!caller.role().covers(required)) {
             throw new AdminException(
                     Kind.FORBIDDEN,
-                    caller.name() + " is " + caller.parseRole().withArticle() + ", and " + operation + " needs "
+                    caller.name() + " is " + caller.role().withArticle() + ", and " + operation + " needs "
                             + required.withArticle());
         }
     }

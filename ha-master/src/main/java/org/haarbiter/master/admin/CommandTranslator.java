@@ -44,53 +44,54 @@ public final class CommandTranslator {
      * @throws IllegalArgumentException if the decision thread has no part in the act: {@link AdminCommand.MasterScoped} and {@link AdminCommand.RepairDns}
      */
     public static Command translate(AdminCommand request) throws AdminException {
-        String actor = request.by();
+        String actor = request.actor();
         String reason = request.reason();
         if (request instanceof AdminCommand.Promote r) {
             return withExpectedEpoch(
-                    r.onEpoch(), new Command.Promote(r.group(), r.member(), r.acceptDataLoss(), actor, reason));
+                    r.expectedEpoch(), new Command.Promote(r.group(), r.member(), r.acceptDataLoss(), actor, reason));
         } else if (request instanceof AdminCommand.Switchover r) {
-            return r.atWallMillis() == 0
-                    ? withExpectedEpoch(r.onEpoch(), new Command.Switchover(r.group(), r.member(), actor, reason))
-                    : new Command.Schedule(r.group(), r.member(), r.atWallMillis(), actor, reason);
+            return r.scheduledAtMillis() == 0
+                    ? withExpectedEpoch(r.expectedEpoch(), new Command.Switchover(r.group(), r.member(), actor, reason))
+                    : new Command.Schedule(r.group(), r.member(), r.scheduledAtMillis(), actor, reason);
         } else if (request instanceof AdminCommand.CancelSwitchover r) {
             return new Command.Unschedule(r.group(), actor, reason);
         } else if (request instanceof AdminCommand.Failover r) {
             return withExpectedEpoch(
-                    r.onEpoch(), new Command.Failover(r.group(), r.member(), r.acceptDataLoss(), actor, reason));
+                    r.expectedEpoch(), new Command.Failover(r.group(), r.member(), r.acceptDataLoss(), actor, reason));
         } else if (request instanceof AdminCommand.Demote r) {
             return new Command.Demote(r.group(), r.member(), actor, reason);
         } else if (request instanceof AdminCommand.Drill r) {
             return new Command.Drill(r.group(), false, actor, reason);
         } else if (request instanceof AdminCommand.DrillKill r) {
-            return withExpectedEpoch(r.onEpoch(), new Command.Drill(r.group(), true, actor, reason));
+            return withExpectedEpoch(r.expectedEpoch(), new Command.Drill(r.group(), true, actor, reason));
         } else if (request instanceof AdminCommand.Fence r) {
-            return withExpectedEpoch(r.onEpoch(), new Command.Fence(r.group(), r.member(), actor, reason));
+            return withExpectedEpoch(r.expectedEpoch(), new Command.Fence(r.group(), r.member(), actor, reason));
         } else if (request instanceof AdminCommand.Unfence r) {
             return new Command.Unfence(r.group(), r.member(), actor, reason);
         } else if (request instanceof AdminCommand.Rebuild r) {
-            return withExpectedEpoch(r.onEpoch(), new Command.Rebuild(r.group(), r.member(), r.donor(), actor, reason));
+            return withExpectedEpoch(
+                    r.expectedEpoch(), new Command.Rebuild(r.group(), r.member(), r.donor(), actor, reason));
         } else if (request instanceof AdminCommand.Ack r) {
             return new Command.Acknowledge(r.group(), actor, reason);
         } else if (request instanceof AdminCommand.Note r) {
             return new Command.Note(r.group(), r.epoch(), actor, reason);
         } else if (request instanceof AdminCommand.Pause r) {
             return r.site() == null
-                    ? new Command.Pause(orEmpty(r.group()), actor, reason, r.forMillis())
-                    : new Command.PauseSite(siteOnly(r.site(), r.group()), actor, reason, r.forMillis());
+                    ? new Command.Pause(orEmpty(r.group()), actor, reason, r.durationMillis())
+                    : new Command.PauseSite(siteOnly(r.site(), r.group()), actor, reason, r.durationMillis());
         } else if (request instanceof AdminCommand.Resume r) {
             return r.site() == null
                     ? new Command.Resume(orEmpty(r.group()), actor, reason)
                     : new Command.ResumeSite(siteOnly(r.site(), r.group()), actor, reason);
         } else if (request instanceof AdminCommand.StartDowntime r) {
-            return new Command.StartDowntime(r.group(), r.member(), r.forMillis(), actor, reason);
+            return new Command.StartDowntime(r.group(), r.member(), r.durationMillis(), actor, reason);
         } else if (request instanceof AdminCommand.EndDowntime r) {
             return new Command.EndDowntime(r.group(), r.member(), actor, reason);
         } else if (request instanceof AdminCommand.Evacuate r) {
             return evacuate(r.site(), Evacuation.Action.EVACUATE, request);
         } else if (request instanceof AdminCommand.StopEvacuation r) {
             return evacuate(r.site(), Evacuation.Action.STOP, request);
-        } else if (request instanceof AdminCommand.Return r) {
+        } else if (request instanceof AdminCommand.Failback r) {
             return evacuate(r.site(), Evacuation.Action.RETURN, request);
         } else if (request instanceof AdminCommand.EndEvacuation r) {
             return evacuate(r.site(), Evacuation.Action.END, request);
@@ -98,9 +99,9 @@ public final class CommandTranslator {
             return new Command.OverrideEndpoint(r.group(), r.member(), endpointAction(r), actor, reason);
         } else if (request instanceof AdminCommand.SetPolicy r) {
             return changePolicy(r.group(), r.policy(), request);
-        } else if (request instanceof AdminCommand.ExpectGroup r) {
+        } else if (request instanceof AdminCommand.RegisterGroup r) {
             return registerGroup(r);
-        } else if (request instanceof AdminCommand.ForgetGroup r) {
+        } else if (request instanceof AdminCommand.DeleteGroup r) {
             return new Command.DeleteGroup(r.group(), actor, reason);
         } else if (request instanceof AdminCommand.ReserveGroup r) {
             check("group", SettingsSection.groupNameError(r.group()));
@@ -108,16 +109,16 @@ public final class CommandTranslator {
             return new Command.ReserveGroup(r.group(), r.from(), r.epoch(), actor, reason);
         } else if (request instanceof AdminCommand.ReleaseGroup r) {
             check("to", nameProblem(r.to()));
-            return withExpectedEpoch(r.onEpoch(), new Command.ReleaseGroup(r.group(), r.to(), actor, reason));
+            return withExpectedEpoch(r.expectedEpoch(), new Command.ReleaseGroup(r.group(), r.to(), actor, reason));
         } else if (request instanceof AdminCommand.TakeOverGroup r) {
-            return new Command.TakeOverGroup(r.group(), r.anyway(), actor, reason);
+            return new Command.TakeOverGroup(r.group(), r.force(), actor, reason);
         } else if (request instanceof AdminCommand.RemoveMember r) {
             return new Command.RemoveMember(r.group(), r.member(), actor, reason);
         } else if (request instanceof AdminCommand.ConfirmAddresses r) {
             return confirmAddresses(r);
-        } else if (request instanceof AdminCommand.SetClass r) {
+        } else if (request instanceof AdminCommand.SetTrafficClass r) {
             return setTrafficClass(r);
-        } else if (request instanceof AdminCommand.RemoveClass r) {
+        } else if (request instanceof AdminCommand.RemoveTrafficClass r) {
             return new Command.SetTrafficClass(
                     r.group(), trafficClassName(r.trafficClass()), TrafficClass.REMOVED, actor, reason);
         } else if (request instanceof AdminCommand.SetRecords r) {
@@ -150,7 +151,7 @@ public final class CommandTranslator {
 
     private static Command evacuate(SiteSpec site, Evacuation.Action stage, AdminCommand request)
             throws AdminException {
-        return new Command.Evacuate(siteName(site), stage, site.parallel(), request.by(), request.reason());
+        return new Command.Evacuate(siteName(site), stage, site.parallel(), request.actor(), request.reason());
     }
 
     private static Command.EndpointAction endpointAction(AdminCommand.EndpointScoped request) {
@@ -158,18 +159,18 @@ public final class CommandTranslator {
             return Command.EndpointAction.DRAIN;
         } else if (request instanceof AdminCommand.UndrainEndpoint) {
             return Command.EndpointAction.UNDRAIN;
-        } else if (request instanceof AdminCommand.HoldEndpoint) {
-            return Command.EndpointAction.HOLD;
-        } else if (request instanceof AdminCommand.HoldEndpointIn) {
-            return Command.EndpointAction.HOLD_IN;
-        } else if (request instanceof AdminCommand.HoldEndpointOut) {
-            return Command.EndpointAction.HOLD_OUT;
+        } else if (request instanceof AdminCommand.OverrideEndpoint) {
+            return Command.EndpointAction.FREEZE;
+        } else if (request instanceof AdminCommand.OverrideEndpointUp) {
+            return Command.EndpointAction.FORCE_UP;
+        } else if (request instanceof AdminCommand.OverrideEndpointDown) {
+            return Command.EndpointAction.FORCE_DOWN;
         }
-        return Command.EndpointAction.RELEASE;
+        return Command.EndpointAction.CLEAR;
     }
 
-    private static Command registerGroup(AdminCommand.ExpectGroup request) throws AdminException {
-        GroupRegistration spec = request.expected();
+    private static Command registerGroup(AdminCommand.RegisterGroup request) throws AdminException {
+        GroupRegistration spec = request.registration();
         check("group", SettingsSection.groupNameError(request.group()));
         check(
                 "engine",
@@ -196,7 +197,7 @@ public final class CommandTranslator {
                     new MemberEntries.Move(
                             parseHostPort("changes: from", change.from()), parseHostPort("changes: to", change.to())));
         }
-        return new Command.ConfirmAddresses(request.group(), moves, request.by(), request.reason());
+        return new Command.ConfirmAddresses(request.group(), moves, request.actor(), request.reason());
     }
 
     private static HostPort parseHostPort(String field, String text) throws AdminException {
@@ -207,22 +208,22 @@ public final class CommandTranslator {
         }
     }
 
-    private static Command setTrafficClass(AdminCommand.SetClass request) throws AdminException {
+    private static Command setTrafficClass(AdminCommand.SetTrafficClass request) throws AdminException {
         TrafficClassSpec spec = request.trafficClass();
         String name = trafficClassName(spec);
-        TrafficClass.Target follows = parseEnum(
-                "follows",
-                spec.follows(),
+        TrafficClass.Target target = parseEnum(
+                "target",
+                spec.target(),
                 List.of(TrafficClass.Target.PRIMARY, TrafficClass.Target.REPLICAS, TrafficClass.Target.MEMBERS));
-        TrafficClass.Fallback fallback = spec.fallBack().isEmpty()
+        TrafficClass.Fallback fallback = spec.fallback().isEmpty()
                 ? TrafficClass.Fallback.NONE
-                : parseEnum("fallBack", spec.fallBack(), List.of(TrafficClass.Fallback.values()));
+                : parseEnum("fallback", spec.fallback(), List.of(TrafficClass.Fallback.values()));
         TreeSet<String> pins = new TreeSet<>(spec.pins());
         check(
                 "trafficClass",
-                TrafficClass.problem(Objects.requireNonNull(follows), pins, Objects.requireNonNull(fallback)));
+                TrafficClass.problem(Objects.requireNonNull(target), pins, Objects.requireNonNull(fallback)));
         return new Command.SetTrafficClass(
-                request.group(), name, new TrafficClass(follows, pins, fallback), request.by(), request.reason());
+                request.group(), name, new TrafficClass(target, pins, fallback), request.actor(), request.reason());
     }
 
     private static String trafficClassName(TrafficClassSpec spec) throws AdminException {
@@ -238,7 +239,7 @@ public final class CommandTranslator {
                         spec.region(),
                         ttlSeconds,
                         spec.values()),
-                request.by(),
+                request.actor(),
                 request.reason());
     }
 
@@ -260,7 +261,7 @@ public final class CommandTranslator {
                 checkSpec.host(),
                 checkSpec.expectedStatus(),
                 checkSpec.expectedBody(),
-                checkSpec.trusted(),
+                checkSpec.verifyCertificate(),
                 checkSpec.intervalMillis(),
                 checkSpec.timeoutMillis(),
                 checkSpec.rise(),
@@ -297,7 +298,7 @@ public final class CommandTranslator {
                         0,
                         0,
                         endpoints),
-                request.by(),
+                request.actor(),
                 request.reason());
     }
 
@@ -348,10 +349,10 @@ public final class CommandTranslator {
                 parseEnum("durability", policy.durability(), List.of(Durability.values())),
                 policy.maxLagMillis(),
                 policy.maxLagTransactions(),
-                parseEnum("onNoAcknowledger", policy.onNoAcknowledger(), List.of(NoSyncReplicaPolicy.values())),
+                parseEnum("onNoSyncReplica", policy.onNoSyncReplica(), List.of(NoSyncReplicaPolicy.values())),
                 policy.priority(),
                 parseEnum("drills", policy.drills(), List.of(DrillPolicy.values())),
-                request.by(),
+                request.actor(),
                 request.reason());
     }
 

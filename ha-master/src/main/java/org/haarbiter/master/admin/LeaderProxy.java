@@ -48,7 +48,7 @@ final class LeaderProxy {
     /** For so long all pages of this master get the same status. They ask once a second. */
     private static final long STATUS_TTL_NANOS = 500_000_000;
 
-    private record SharedStatus(HostPort leader, long requestedNanos, CompletableFuture<Reply> readReply) {}
+    private record SharedStatus(HostPort leader, long requestedNanos, CompletableFuture<Reply> reply) {}
 
     /** The newest status that was asked for. Guarded by this. */
     private @Nullable SharedStatus sharedStatus;
@@ -97,13 +97,13 @@ final class LeaderProxy {
         if (current.equals(created)) {
             try {
                 // Two a second at most, so they need no place among the others.
-                created.readReply().complete(send(LEADER_LABEL, leader, request, caller));
+                created.reply().complete(send(LEADER_LABEL, leader, request, caller));
             } catch (AdminException | RuntimeException e) {
-                created.readReply().completeExceptionally(e);
+                created.reply().completeExceptionally(e);
             }
         }
         try {
-            return current.readReply().join();
+            return current.reply().join();
         } catch (CompletionException e) {
             if (e.getCause() instanceof AdminException adminException) {
                 throw adminException;
@@ -155,7 +155,7 @@ final class LeaderProxy {
             connection = open(tls, master, path);
             if (tls != null) {
                 connection.setRequestProperty(
-                        CALLER_HEADER, caller.parseRole().label() + (caller.name() == null ? "" : " " + caller.name()));
+                        CALLER_HEADER, caller.role().label() + (caller.name() == null ? "" : " " + caller.name()));
             }
 
             connection.setReadTimeout(isCommand ? COMMAND_TIMEOUT_MILLIS : TIMEOUT_MILLIS);

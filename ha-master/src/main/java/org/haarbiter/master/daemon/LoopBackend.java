@@ -540,11 +540,11 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                     AdminException.Kind.BAD_REQUEST, "member: " + e.getMessage() + ": the master's Raft address", e));
         }
         if (request instanceof AdminCommand.AddMaster) {
-            return membership.add(request.by(), request.reason(), master);
+            return membership.add(request.actor(), request.reason(), master);
         }
         return request instanceof AdminCommand.RemoveMaster
-                ? membership.remove(request.by(), request.reason(), master)
-                : membership.transferLeadership(request.by(), request.reason(), master);
+                ? membership.remove(request.actor(), request.reason(), master)
+                : membership.transferLeadership(request.actor(), request.reason(), master);
     }
 
     /** Overtakes newer epochs in the zone, one command at a time, and sends the names again. Fails if any command is rejected. */
@@ -552,7 +552,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         String group = repair.group() == null ? "" : repair.group();
         List<String> rejections = new ArrayList<>();
         CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
-        for (Command command : node.dnsEpochRepairCommands(group, repair.by(), repair.reason())) {
+        for (Command command : node.dnsEpochRepairCommands(group, repair.actor(), repair.reason())) {
             done = done.thenCompose(previous -> node.loop().submitCommand(command))
                     .thenAccept(validated -> {
                         if (validated.outcome().entry() == null) {

@@ -18,11 +18,11 @@ class CommandTranslatorTest {
             "site", "{\"name\":\"north\",\"parallel\":4}",
             "changes", "[{\"member\":\"x\",\"from\":\"a:1\",\"to\":\"b:1\"}]",
             "policy", "{\"priority\":3}",
-            "expected", "{\"engine\":\"mysql\",\"positionKind\":\"mysql_gtid\",\"members\":[\"10.0.0.1:3306\"]}",
-            "trafficClass", "{\"name\":\"reports\",\"follows\":\"replicas\",\"pins\":[],\"fallBack\":\"\"}",
+            "registration", "{\"engine\":\"mysql\",\"positionKind\":\"mysql_gtid\",\"members\":[\"10.0.0.1:3306\"]}",
+            "trafficClass", "{\"name\":\"reports\",\"target\":\"replicas\",\"pins\":[],\"fallback\":\"\"}",
             "endpoints",
                     "{\"ttlSeconds\":5,\"mode\":\"all\",\"minHealthy\":0,\"check\":{\"kind\":\"tcp\",\"port\":80,\"path\":\"\","
-                            + "\"host\":\"\",\"expectedStatus\":0,\"expectedBody\":\"\",\"trusted\":false,\"intervalMillis\":1000,"
+                            + "\"host\":\"\",\"expectedStatus\":0,\"expectedBody\":\"\",\"verifyCertificate\":false,\"intervalMillis\":1000,"
                             + "\"timeoutMillis\":500,\"rise\":1,\"fall\":1},\"loads\":{},\"endpoints\":{\"a\":{\"address\":\"10.0.0.1\","
                             + "\"site\":\"\",\"weight\":1,\"order\":0,\"capacity\":0}}}"));
 

@@ -20,7 +20,7 @@ class SecurityPageTest {
                 .map(entry ->
                         "| `" + entry.getKey() + "` | `" + entry.getValue().label() + "` |\n")
                 .collect(Collectors.joining(
-                        "", "\n| action of the API | needs |\n| --- | --- |\n", "| every other | `operator` |\n\n"));
+                        "", "\n| command of the API | needs |\n| --- | --- |\n", "| every other | `operator` |\n\n"));
         String page = PAGE.text();
         int from = page.indexOf(BEGIN) + BEGIN.length();
         int to = page.indexOf(END, from);

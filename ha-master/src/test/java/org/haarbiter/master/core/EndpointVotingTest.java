@@ -311,20 +311,20 @@ class EndpointVotingTest {
         CommandOutcome outcome = override("a", EndpointAction.DRAIN);
         assertThat(outcome.message()).isEqualTo("a is drained; 'web' leads to b, c");
         commit(outcome);
-        commit(override("b", EndpointAction.HOLD_OUT));
+        commit(override("b", EndpointAction.FORCE_DOWN));
         assertThat(override("c", EndpointAction.DRAIN).entry()).isNull();
-        assertThat(override("a", EndpointAction.HOLD).message()).isEqualTo("a is drained (undrain it first)");
-        assertThat(override("a", EndpointAction.RELEASE).message()).isEqualTo("a isn't held, it is drained");
+        assertThat(override("a", EndpointAction.FREEZE).message()).isEqualTo("a is drained (undrain it first)");
+        assertThat(override("a", EndpointAction.CLEAR).message()).isEqualTo("a isn't held, it is drained");
         assertThat(override("b", EndpointAction.UNDRAIN).message()).isEqualTo("b isn't drained, it is held out");
-        assertThat(override("c", EndpointAction.RELEASE).message()).isEqualTo("c isn't held");
+        assertThat(override("c", EndpointAction.CLEAR).message()).isEqualTo("c isn't held");
         commit(override("a", EndpointAction.UNDRAIN));
-        commit(override("c", EndpointAction.HOLD));
+        commit(override("c", EndpointAction.FREEZE));
         assertThat(Objects.requireNonNull(webGroup().endpoints().get("c"))
                         .state()
                         .override())
                 .isEqualTo(new CheckedEndpoint.ManualOverride(
                         CheckedEndpoint.OverrideMode.HELD_IN, "ann", "work", nowMillis));
-        commit(override("b", EndpointAction.RELEASE));
+        commit(override("b", EndpointAction.CLEAR));
         assertThat(webGroup().served()).containsExactly("a", "b", "c");
         assertThat(override("d", EndpointAction.DRAIN).message()).startsWith("no endpoint 'd' in 'web'");
         assertThat(submit(new Command.OverrideEndpoint("mail", "a", EndpointAction.DRAIN, "ann", "work"))

@@ -323,13 +323,13 @@ public sealed interface Command {
         /** Ends the drain. */
         UNDRAIN,
         /** The endpoint stays in or out, as it is now. */
-        HOLD,
+        FREEZE,
         /** The endpoint is in, and stays in. */
-        HOLD_IN,
+        FORCE_UP,
         /** The endpoint is out, and stays out. */
-        HOLD_OUT,
+        FORCE_DOWN,
         /** Ends any of the three holds. */
-        RELEASE
+        CLEAR
     }
 
     /** Expect a group no more, or forget an adopted one that is gone for good. */

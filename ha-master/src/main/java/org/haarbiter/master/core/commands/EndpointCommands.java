@@ -102,13 +102,13 @@ final class EndpointCommands {
             Command.EndpointAction action, CheckedEndpoint existing) {
         return switch (action) {
             case DRAIN -> CheckedEndpoint.OverrideMode.DRAINED;
-            case HOLD ->
+            case FREEZE ->
                 existing.state().served()
                         ? CheckedEndpoint.OverrideMode.HELD_IN
                         : CheckedEndpoint.OverrideMode.HELD_OUT;
-            case HOLD_IN -> CheckedEndpoint.OverrideMode.HELD_IN;
-            case HOLD_OUT -> CheckedEndpoint.OverrideMode.HELD_OUT;
-            case UNDRAIN, RELEASE -> null;
+            case FORCE_UP -> CheckedEndpoint.OverrideMode.HELD_IN;
+            case FORCE_DOWN -> CheckedEndpoint.OverrideMode.HELD_OUT;
+            case UNDRAIN, CLEAR -> null;
         };
     }
 
@@ -121,10 +121,10 @@ final class EndpointCommands {
         return switch (action) {
             case UNDRAIN ->
                 drained ? null : endpoint + " isn't drained" + (current == null ? "" : ", it is " + current.describe());
-            case RELEASE ->
+            case CLEAR ->
                 current == null || drained ? endpoint + " isn't held" + (drained ? ", it is drained" : "") : null;
             case DRAIN -> drained ? endpoint + " is drained already" : null;
-            case HOLD, HOLD_IN, HOLD_OUT ->
+            case FREEZE, FORCE_UP, FORCE_DOWN ->
                 drained
                         ? endpoint + " is drained (undrain it first)"
                         : current != null && current == desired
