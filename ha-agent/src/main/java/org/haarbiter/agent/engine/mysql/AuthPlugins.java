@@ -1,13 +1,8 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
-import java.security.spec.X509EncodedKeySpec;
-import java.util.Base64;
-import javax.crypto.Cipher;
 
 /**
  * Computes the answers that the authentication plugins expect. Over a Unix socket a password may go in clear: nobody else can read
@@ -27,27 +22,6 @@ final class AuthPlugins {
                     "unix_socket" -> true;
             default -> false;
         };
-    }
-
-    /** True if this plugin's answer is the password in clear. */
-    static boolean sendsCleartext(String plugin) {
-        return plugin.equals("mysql_clear_password") || plugin.equals("sha256_password");
-    }
-
-    /** The password, to be read by the owner of this key alone. */
-    static byte[] encryptPassword(String publicKey, byte[] nonce, String password) throws MysqlException {
-        byte[] secret = cleartext(password);
-        for (int i = 0; i < secret.length; i++) {
-            secret[i] ^= nonce[i % nonce.length];
-        }
-        try {
-            byte[] key = Base64.getMimeDecoder().decode(publicKey.replaceAll("-----[^-]+-----", ""));
-            Cipher cipher = Cipher.getInstance("RSA/ECB/OAEPWithSHA-1AndMGF1Padding");
-            cipher.init(Cipher.ENCRYPT_MODE, KeyFactory.getInstance("RSA").generatePublic(new X509EncodedKeySpec(key)));
-            return cipher.doFinal(secret);
-        } catch (GeneralSecurityException | IllegalArgumentException e) {
-            throw MysqlException.connectionLost("the server's public key can't be used: " + e.getMessage());
-        }
     }
 
     static byte[] authResponse(String plugin, byte[] nonce, String password) {

@@ -13,12 +13,22 @@ import org.jspecify.annotations.Nullable;
 /**
  * One session with the server. A statement whose answer doesn't come in time stays outstanding: the same answer can be
  * awaited again. Deadlines are by {@link System#nanoTime}. One thread at a time, but {@link #shutdown} from any.
+ *
+ * <p>Only for the local server's Unix socket; TCP connections use Connector/J. Measured with Connector/J 26.10 over junixsocket,
+ * against MariaDB 10.11 and with the agent's JVM flags:
+ *
+ * <ul>
+ *   <li>The driver closes the connection when a read times out. Probes and fencing must keep waiting for the same statement, and a
+ *       server at its connection limit may not accept a new connection.
+ *   <li>The first login and query take 380 ms of CPU time instead of 50 ms, which would delay fencing after the agent's exit.
+ *       Later ones take 4.1 ms instead of 0.7 ms.
+ *   <li>The two libraries load 870 classes and 12 MB of resident memory, compared with 150 classes and 2 MB.
+ * </ul>
  */
 final class MysqlConnection implements AutoCloseable {
     private static final int LONG_PASSWORD = 0x1;
     private static final int LONG_FLAG = 0x4;
     private static final int PROTOCOL_41 = 0x200;
-    private static final int TLS = 0x800;
     private static final int TRANSACTIONS = 0x2000;
     private static final int SECURE_CONNECTION = 0x8000;
     private static final int MULTI_STATEMENTS = 0x10000;
@@ -35,15 +45,7 @@ final class MysqlConnection implements AutoCloseable {
     private static final int UTF8MB4 = 45;
     private static final int MORE_RESULTS = 0x8;
     private static final int MAX_PACKET_BYTES = 0xffffff;
-    private static final byte COM_QUIT = 1;
     private static final byte COM_QUERY = 3;
-    private static final byte COM_BINLOG_DUMP = 0x12;
-
-    /** Where the first event of a binary log stands. */
-    private static final int FIRST_EVENT_OFFSET = 4;
-
-    /** The byte by which {@code caching_sha2_password} asks for the server's public key. */
-    private static final byte REQUEST_PUBLIC_KEY = 2;
 
     /** The clients' error number for an account whose authentication plugin isn't known here. */
     static final int UNKNOWN_PLUGIN = 2059;
@@ -65,22 +67,18 @@ final class MysqlConnection implements AutoCloseable {
     }
 
     private final MysqlTransport transport;
-    private String user;
-    private String password;
+    private final String user;
+    private final String password;
     private final byte[] chunk = new byte[16 * 1024];
     private byte[] buffer = new byte[16 * 1024];
     private int bufferStart;
     private int bufferEnd;
-    private long responseBytes;
     private int sequence;
     private Stage stage = Stage.GREETING;
     private String serverVersion = "";
     private long connectionId;
     private String plugin = "";
     private byte[] nonce = {};
-
-    /** The reason why the account is withheld from the other end; null if it isn't withheld. */
-    private @Nullable String trustFailure;
 
     private volatile boolean pending = true;
 
@@ -138,34 +136,22 @@ final class MysqlConnection implements AutoCloseable {
 
     /** Logs in. After NO_ANSWER it can be called again, and carries on. */
     void login(long deadlineNanos) throws MysqlException {
-        try {
-            while (stage != Stage.READY) {
-                byte[] packet = readPacket(deadlineNanos);
-                try {
-                    handleLoginPacket(packet, deadlineNanos);
-                } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
-                    throw malformedResponse(e);
-                }
+        while (stage != Stage.READY) {
+            byte[] packet = readPacket(deadlineNanos);
+            try {
+                handleLoginPacket(packet);
+            } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
+                throw malformedResponse(e);
             }
-        } catch (MysqlException e) {
-            checkTrust();
-            throw e;
-        }
-        checkTrust();
-    }
-
-    private void checkTrust() throws MysqlException {
-        if (trustFailure != null) {
-            throw MysqlException.untrusted(trustFailure);
         }
     }
 
-    private void handleLoginPacket(byte[] packet, long deadlineNanos) throws MysqlException {
+    private void handleLoginPacket(byte[] packet) throws MysqlException {
         int header = packet.length == 0 ? -1 : packet[0] & 0xff;
         if (header == 0xff) {
             throw parseError(packet);
         } else if (stage == Stage.GREETING) {
-            handleGreeting(packet, deadlineNanos);
+            handleGreeting(packet);
         } else if (header == 0x00) {
             stage = Stage.READY;
             pending = false;
@@ -179,7 +165,7 @@ final class MysqlConnection implements AutoCloseable {
         return MysqlException.connectionLost("the server's answer can't be read: " + e);
     }
 
-    private void handleGreeting(byte[] packet, long deadlineNanos) throws MysqlException {
+    private void handleGreeting(byte[] packet) throws MysqlException {
         if (packet[0] != 10) {
             throw MysqlException.connectionLost("the server greets with protocol " + packet[0] + " (must be 10)");
         }
@@ -201,29 +187,11 @@ final class MysqlConnection implements AutoCloseable {
             plugin = "mysql_native_password";
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        boolean tls = transport.prefersTls() && (readInt(packet, offset + 4 + 8 + 1, 2) & TLS) != 0;
-        writeInt(out, tls ? CAPABILITIES | TLS : CAPABILITIES, 4);
+        writeInt(out, CAPABILITIES, 4);
         writeInt(out, MAX_PACKET_BYTES, 4);
         writeInt(out, UTF8MB4, 1);
         writeInt(out, 0, 23);
-        if (tls) {
-            // As far as that it asks for encryption; then it begins again.
-            write(out.toByteArray());
-            sequence++;
-            try {
-                transport.startTls(deadlineNanos);
-            } catch (IOException e) {
-                throw MysqlException.connectionLost("TLS: " + e.getMessage());
-            }
-        }
-        trustFailure = transport.trustFailure();
-        if (trustFailure != null) {
-            // Nobody, without a password, is refused in a friendly way. Whoever hangs up 100 times is blocked with all
-            // of his host.
-            user = "";
-            password = "";
-        }
-        byte[] response = authResponse();
+        byte[] response = AuthPlugins.authResponse(plugin, nonce, password);
         out.writeBytes(user.getBytes(StandardCharsets.UTF_8));
         out.write(0);
         out.write(response.length);
@@ -245,58 +213,14 @@ final class MysqlConnection implements AutoCloseable {
             }
             int offset = Math.min(packet.length, 2 + plugin.length());
             nonce = Arrays.copyOfRange(packet, offset, Math.min(packet.length, offset + 20));
-            write(authResponse());
+            write(AuthPlugins.authResponse(plugin, nonce, password));
         } else if (header == 0x01 && packet.length == 2 && packet[1] == 4) {
-            requireConfidential(true);
-            write(transport.isConfidential() ? AuthPlugins.cleartext(password) : new byte[] {REQUEST_PUBLIC_KEY});
+            write(AuthPlugins.cleartext(password));
         } else if (header == 0x01 && packet.length > 2) {
-            if (transport.isConfidential()) {
-                throw MysqlException.connectionLost("the server sent a public key that nobody asked for");
-            }
-            // Whose key it is can't be known: only for who may be told anyhow.
-            requireConfidential(true);
-            write(AuthPlugins.encryptPassword(readString(packet, 1), nonce, password));
+            throw MysqlException.connectionLost("the server sent a public key that nobody asked for");
         } else if (header != 0x01) {
             throw MysqlException.connectionLost("the server sent " + header + " while the agent logged in");
         }
-    }
-
-    private byte[] authResponse() throws MysqlException {
-        if (AuthPlugins.sendsCleartext(plugin)) {
-            requireConfidential(transport.isConfidential());
-        }
-        return AuthPlugins.authResponse(plugin, nonce, password);
-    }
-
-    /** Throws if the password itself, which is about to be sent, could be overheard or mustn't be told to this server. */
-    private void requireConfidential(boolean confidential) throws MysqlException {
-        if (!password.isEmpty() && !(confidential && transport.allowsPasswordDisclosure())) {
-            throw MysqlException.rejected(
-                    UNKNOWN_PLUGIN, "account " + user + " would tell its password to whoever listens (" + plugin + ")");
-        }
-    }
-
-    /** Ends the session properly, so that the server doesn't log a broken connection. */
-    void quit() throws MysqlException {
-        sequence = 0;
-        write(new byte[] {COM_QUIT});
-    }
-
-    /**
-     * Asks for the oldest binary log from its beginning, as a replica does. Nothing of it is read: only {@link #close} may follow.
-     *
-     * @param serverId unsigned; the server ends what it sends to another replica of that id
-     */
-    void requestBinlogDump(int serverId) throws MysqlException {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        out.write(COM_BINLOG_DUMP);
-        writeInt(out, FIRST_EVENT_OFFSET, 4);
-        // No flags, and no file's name.
-        writeInt(out, 0, 2);
-        writeInt(out, serverId, 4);
-        pending = true;
-        sequence = 0;
-        write(out.toByteArray());
     }
 
     /** Sends statements, separated by semicolons, and returns without their results: {@link #await} has them. */
@@ -310,8 +234,6 @@ final class MysqlConnection implements AutoCloseable {
         System.arraycopy(text, 0, packet, 1, text.length);
         pending = true;
         lastQuery = null;
-        responseBytes = 0;
-
         secrets = PasswordRedactor.findPasswords(sql);
         resultState = ResultState.HEAD;
         results = new ArrayList<>();
@@ -469,10 +391,6 @@ final class MysqlConnection implements AutoCloseable {
                     throw MysqlException.timeout();
                 }
                 continue;
-            }
-            responseBytes += count;
-            if (responseBytes > transport.maxResponseBytes()) {
-                throw MysqlException.connectionLost("it answers with more than was asked (is it a database server?)");
             }
             appendToBuffer(count);
         }

@@ -56,7 +56,7 @@ final class MysqlConnectivityCheck {
         try {
             SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
             ConnectivityFailure failure = logIn(verifier, localIdentity, usesClientCertificate);
-            if (failure == null || verifier.context() != null) {
+            if (failure == null || verifier.usesTls()) {
                 return failure;
             }
             // A connection that a person set up may be encrypted all the same, and stays so.
@@ -83,12 +83,9 @@ final class MysqlConnectivityCheck {
      */
     private @Nullable ConnectivityFailure logIn(
             SourceTlsVerifier verifier, @Nullable SqlServerIdentity localIdentity, boolean greetingOnly) {
-        try (MysqlConnection session = MysqlConnection.wrap(
-                TcpTransport.connect(server, verifier, deadline),
-                settings.replication().user(),
-                settings.replication().password())) {
+        try (RemoteMysqlConnection session = RemoteMysqlConnection.connect(server, verifier, deadline)) {
             try {
-                session.login(deadline);
+                session.login(settings.replication());
                 ConnectivityFailure failure = checkServer(session, localIdentity);
                 session.quit();
                 return failure;
@@ -144,11 +141,11 @@ final class MysqlConnectivityCheck {
     }
 
     private @Nullable ConnectivityFailure checkServer(
-            MysqlConnection session, @Nullable SqlServerIdentity localIdentity) throws MysqlException {
+            RemoteMysqlConnection session, @Nullable SqlServerIdentity localIdentity) throws MysqlException {
         try {
             if (localIdentity != null) {
                 SqlServerIdentity remoteIdentity = SqlServerIdentity.of(
-                        session.run(SqlServerIdentity.sql(mariadb), deadline).get(0));
+                        session.run(SqlServerIdentity.sql(mariadb)).get(0));
                 if (remoteIdentity.location().equals(localIdentity.location())) {
                     return ConnectivityFailure.unreachable(
                             server + " leads to the replica itself: 'address' must be one that others reach");
@@ -157,9 +154,9 @@ final class MysqlConnectivityCheck {
                 if (conflict != null) {
                     return ConnectivityFailure.rejected(conflict);
                 }
-                remoteConfig = SqlConfigReader.parse(session.run(SqlConfigReader.SQL, deadline));
+                remoteConfig = SqlConfigReader.parse(session.run(SqlConfigReader.SQL));
             }
-            QueryResult grants = session.run("SHOW GRANTS", deadline).get(0);
+            QueryResult grants = session.run("SHOW GRANTS").get(0);
             for (int i = 0; i < grants.size(); i++) {
                 // What a role gives doesn't show.
                 if (!grants.text(i, 0).contains(" ON ")

@@ -6,9 +6,13 @@ import java.nio.file.Path;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.util.Objects;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import javax.net.ssl.X509ExtendedTrustManager;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.CaCertificates;
 import org.haarbiter.common.tls.ServerTrustManager;
 import org.jspecify.annotations.Nullable;
@@ -68,15 +72,23 @@ final class SourceTlsVerifier {
         return new SourceTlsVerifier(null, null, true, false);
     }
 
-    /** The TLS context for the connection; null if the connection isn't to be encrypted. */
-    @Nullable
-    SSLContext context() {
-        return context;
+    /** True if the connection is to be encrypted when the server offers TLS. */
+    boolean usesTls() {
+        return context != null;
     }
 
-    /** The certificate must name the host. */
-    boolean verifiesHost() {
-        return trustManager != null;
+    /** Performs the TLS handshake, which completes even if the certificate is rejected: see {@link #trustFailure}. */
+    SSLSocket startTls(Socket socket, HostPort server) throws IOException {
+        SSLSocket sslSocket = (SSLSocket) Objects.requireNonNull(context)
+                .getSocketFactory()
+                .createSocket(socket, server.host(), server.port(), true);
+        if (trustManager != null) {
+            SSLParameters parameters = sslSocket.getSSLParameters();
+            parameters.setEndpointIdentificationAlgorithm("HTTPS");
+            sslSocket.setSSLParameters(parameters);
+        }
+        sslSocket.startHandshake();
+        return sslSocket;
     }
 
     /** The server may ask for the password itself, and not only for the answer to a challenge. */

@@ -72,12 +72,10 @@ final class StuckDumpThreadResolver {
     private void unblock(ReconnectingMysqlConnection connection, ServerProcess server) {
         LOG.warn("a stuck binary log dump thread keeps its replica from connecting: attaching for a moment");
         long deadline = System.nanoTime() + ATTACH_TIMEOUT_NANOS;
-        try (MysqlConnection session = MysqlConnection.wrap(
-                TcpTransport.connect(settings.address(), tlsVerifier(), deadline),
-                settings.replication().user(),
-                settings.replication().password())) {
-            session.login(deadline);
-            session.run(REPLICA_INIT_SQL, deadline);
+        try (RemoteMysqlConnection session =
+                RemoteMysqlConnection.connect(settings.address(), tlsVerifier(), deadline)) {
+            session.login(settings.replication());
+            session.run(REPLICA_INIT_SQL);
             // One of the highest ids, and another each time: this sender, too, might not end.
             session.requestBinlogDump(-stuckProbes);
             try {
@@ -96,11 +94,12 @@ final class StuckDumpThreadResolver {
     /** The proof for the agent's own attachment. The connection is encrypted if the server offers that, since the account may demand it. */
     private SourceTlsVerifier tlsVerifier() throws IOException, GeneralSecurityException {
         SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), true);
-        return verifier.context() == null ? SourceTlsVerifier.encryptOnly(true) : verifier;
+        return verifier.usesTls() ? verifier : SourceTlsVerifier.encryptOnly(true);
     }
 
     /** Kills the agent's replica session at once, so that the next probe doesn't count it. */
-    private static void detach(ReconnectingMysqlConnection connection, ServerProcess server, MysqlConnection session)
+    private static void detach(
+            ReconnectingMysqlConnection connection, ServerProcess server, RemoteMysqlConnection session)
             throws MysqlException {
         try {
             connection.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACH_TIMEOUT_NANOS);

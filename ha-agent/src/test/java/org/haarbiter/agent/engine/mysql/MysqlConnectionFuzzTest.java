@@ -1,12 +1,20 @@
 package org.haarbiter.agent.engine.mysql;
 
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.Proxy;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.Locale;
 import org.haarbiter.common.fuzz.Fuzz;
-import org.jspecify.annotations.Nullable;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.Test;
 
 /** Agents log in at the servers of other hosts, to see whether a replica could: one that was broken into may answer anything. */
@@ -26,6 +34,54 @@ class MysqlConnectionFuzzTest {
                 packets(GREETING + "mysql_native_password\0", "\u00ff\25\4#28000Access denied"),
                 packets(GREETING + "mysql_native_password\0", OK, "\u00ff\25\4#42000No"));
         Fuzz.run("mysql", samples, 2 << 20, MysqlConnectionFuzzTest::read);
+    }
+
+    @Test
+    void driverParsesOrRejectsArbitraryResponses() {
+        String greeting = "\n8.4.0\0____abcdefgh\0\0\u0082-\2\0\u000b\1\25__________abcdefghijkl\0";
+        String login = greeting + "mysql_native_password\0";
+        String column = "\3def\0\0\0\1a\0\14?\0\1\0\0\0\u00fd\0\0\0\0\0";
+        String end = "\u00fe\0\0\2\0\0\0";
+        String hugeLength = "\u00fe\0\0\0\u0070\0\0\0\0";
+        List<byte[]> samples = List.of(
+                packets(login, OK, "\1", column, "\1x", end),
+                packets(login, OK, hugeLength, column, end),
+                packets(login, OK, "\2", column, column, "\1x" + hugeLength, end),
+                packets(greeting + "caching_sha2_password\0", "\1\3", OK, OK),
+                packets(greeting + "caching_sha2_password\0", "\1\4", "\1-----BEGIN PUBLIC KEY-----", OK, OK),
+                packets(greeting + "other\0", "\u00femysql_native_password\0abcdefghijklmnopqrst\0", OK, OK),
+                packets(login, "\u00ff\25\4#28000Access denied"),
+                packets(login, OK, "\u00ff\25\4#42000No"));
+        Fuzz.run("mysql-remote", samples, 2 << 20, MysqlConnectionFuzzTest::readRemote);
+    }
+
+    private static String readRemote(byte[] input) throws IOException, GeneralSecurityException {
+        InputStream in = new ByteArrayInputStream(input) {
+            /** The driver discards the available bytes before it sends a command. */
+            @Override
+            public synchronized int available() {
+                return 0;
+            }
+        };
+        Socket socket = new Socket(Proxy.NO_PROXY) {
+            @Override
+            public InputStream getInputStream() {
+                return in;
+            }
+
+            @Override
+            public OutputStream getOutputStream() {
+                return OutputStream.nullOutputStream();
+            }
+        };
+        try (RemoteMysqlConnection session = new RemoteMysqlConnection(new SourceSocketFactory(
+                socket, new HostPort("127.0.0.1", 1), SourceTlsVerifier.of(ReplicationTls.NONE, false)))) {
+            session.login(new Credentials("repl", "secret"));
+            session.run("SELECT 1");
+            return "accepted";
+        } catch (MysqlException e) {
+            return e.kind().name().toLowerCase(Locale.ROOT);
+        }
     }
 
     private static byte[] packets(String... contents) {
@@ -75,36 +131,6 @@ class MysqlConnectionFuzzTest {
         @Override
         public void write(byte[] buffer, int length, long deadlineNanos) {
             // Nobody listens.
-        }
-
-        @Override
-        public boolean isConfidential() {
-            return false;
-        }
-
-        @Override
-        public int maxResponseBytes() {
-            return 1 << 20;
-        }
-
-        @Override
-        public boolean allowsPasswordDisclosure() {
-            return true;
-        }
-
-        @Override
-        public @Nullable String trustFailure() {
-            return null;
-        }
-
-        @Override
-        public boolean prefersTls() {
-            return false;
-        }
-
-        @Override
-        public void startTls(long deadlineNanos) {
-            throw new IllegalStateException("it doesn't want to be");
         }
 
         @Override

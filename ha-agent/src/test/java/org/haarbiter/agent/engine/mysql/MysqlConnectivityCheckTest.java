@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -155,9 +156,43 @@ class MysqlConnectivityCheckTest {
         }
     }
 
+    @Test
+    void unsupportedPluginIsNotStartedAndIsNoFailure() throws Exception {
+        for (String plugin : List.of(
+                "client_ed25519",
+                "mysql_clear_password",
+                "mysql_old_password",
+                "authentication_ldap_sasl_client",
+                "authentication_kerberos_client",
+                "authentication_oci_client",
+                "authentication_webauthn_client",
+                "authentication_openid_connect_client")) {
+            try (RogueServer source = new RogueServer(null, plugin)) {
+                assertThat(runCheck(source, ReplicationTls.NONE, false))
+                        .as(plugin)
+                        .isNull();
+                assertThat(source.passwords).as(plugin).isEmpty();
+            }
+        }
+    }
+
+    @Test
+    void unresponsiveServerTimesOut() throws Exception {
+        try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                RemoteMysqlConnection connection = RemoteMysqlConnection.connect(
+                        new HostPort("127.0.0.1", listener.getLocalPort()),
+                        SourceTlsVerifier.of(ReplicationTls.NONE, false),
+                        System.nanoTime() + TimeUnit.SECONDS.toNanos(1))) {
+            assertThatExceptionOfType(MysqlException.class)
+                    .isThrownBy(() -> connection.login(new Credentials("repl", PASSWORD)))
+                    .matches(e -> e.kind() == MysqlException.Kind.NO_ANSWER);
+        }
+    }
+
     /** Asks whoever comes for the whole password, and refuses him. */
     private static final class RogueServer implements AutoCloseable {
         private static final int TLS = 0x800;
+        private static final int PROTOCOL_41_LOGIN = 0x8200;
 
         final List<String> logins = new CopyOnWriteArrayList<>();
         final List<String> passwords = new CopyOnWriteArrayList<>();
@@ -205,8 +240,9 @@ class MysqlConnectivityCheckTest {
             sequence = 0;
             writePacket(
                     client,
-                    "\n8.4.0\0____" + CHALLENGE.substring(0, 8) + "\0\0" + (char) (tls == null ? 0 : TLS >> 8)
-                            + "__\0__\25__________" + CHALLENGE.substring(8) + "\0caching_sha2_password\0");
+                    "\n8.4.0\0____" + CHALLENGE.substring(0, 8) + "\0\0"
+                            + (char) ((PROTOCOL_41_LOGIN | (tls == null ? 0 : TLS)) >> 8) + "-\2\0\10\0\25__________"
+                            + CHALLENGE.substring(8) + "\0caching_sha2_password\0");
             String login = readPacket(client);
             if (tls != null && login.length() == 32) {
                 SSLSocket sslSocket = (SSLSocket) tls.getSocketFactory().createSocket(client, null, true);
@@ -215,12 +251,13 @@ class MysqlConnectivityCheckTest {
                 login = readPacket(client);
             }
             logins.add(login.substring(32, login.indexOf('\0', 32)));
-            if (plugin.equals("mysql_clear_password")) {
-                writePacket(client, "\u00fe" + plugin + "\0");
-                passwords.add(readPacket(client).replace("\0", ""));
+            writePacket(client, "\u00fe" + plugin + "\0" + CHALLENGE + "\0");
+            String response = readPacket(client);
+            if (!plugin.equals("caching_sha2_password")) {
+                passwords.add(response.replace("\0", ""));
             } else {
                 writePacket(client, "\1\4");
-                String response = readPacket(client);
+                response = readPacket(client);
                 if (response.equals("\2")) {
                     writePacket(
                             client,

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Queue;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -88,36 +87,6 @@ class ResumableQueryTest {
         @Override
         public void write(byte[] buffer, int length, long deadlineNanos) {
             requests++;
-        }
-
-        @Override
-        public boolean isConfidential() {
-            return true;
-        }
-
-        @Override
-        public int maxResponseBytes() {
-            return Integer.MAX_VALUE;
-        }
-
-        @Override
-        public boolean allowsPasswordDisclosure() {
-            return true;
-        }
-
-        @Override
-        public @Nullable String trustFailure() {
-            return null;
-        }
-
-        @Override
-        public boolean prefersTls() {
-            return false;
-        }
-
-        @Override
-        public void startTls(long deadlineNanos) {
-            throw new UnsupportedOperationException();
         }
 
         @Override
