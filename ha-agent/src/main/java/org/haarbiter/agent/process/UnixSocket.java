@@ -12,6 +12,10 @@ import java.nio.file.Path;
 /**
  * A stream to the local server, with a time limit on every wait, and with the server's pid. Java's own socket has neither.
  * Threads: one at a time, but {@link #shutdown} from any.
+ *
+ * <p>This class uses JNA, which the agent needs anyway for pidfds and netlink. junixsocket 2.10.1 also provides the peer's pid, but its
+ * first connection loads a second native library, 270 classes and 3.6 MB of resident memory, and takes 135 ms of CPU time (measured with
+ * the agent's JVM flags). That would delay fencing after the agent's exit.
  */
 public final class UnixSocket implements AutoCloseable {
     private static final int AF_UNIX = 1;

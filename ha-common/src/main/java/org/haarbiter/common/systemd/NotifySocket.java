@@ -7,7 +7,12 @@ import com.sun.jna.Pointer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
-/** Sends datagrams to a Unix socket, which Java 17 can't. For one thread at a time; never waits. */
+/**
+ * Sends datagrams to a Unix socket, which Java 17 can't. For one thread at a time; never waits.
+ *
+ * <p>This class uses JNA, which is loaded anyway. Loading junixsocket 2.10.1 as well was measured at 270 classes, 3.6 MB of resident
+ * memory and 135 ms of CPU time for each process.
+ */
 final class NotifySocket implements AutoCloseable {
     private static final int AF_UNIX = 1;
     private static final int PATH_BYTES = 108;

@@ -27,6 +27,10 @@ import org.jspecify.annotations.Nullable;
  * A connection over which one agent sends another the data of its server. Each frame is a letter, a length and that many bytes. Both
  * ends first prove that they know the replication account's password, which allows reading every change of the server anyway. With
  * TLS each end also shows that it is an agent of the group.
+ *
+ * <p>HTTPS with the agents' certificates cannot replace this protocol. Agents may run without TLS, and the password proof is then the only
+ * protection of the data. With TLS it is a second factor: a stolen certificate alone obtains no backup. The donor must also be able to
+ * report a failure in mid-stream, and both ends abort a transfer when the peer's certificate is revoked.
  */
 final class BackupConnection implements AutoCloseable {
     /** The frame with the copy's estimated size, in bytes. */
