@@ -37,7 +37,7 @@ final class AccountChecks {
     /** The installed components that clients' statements may need. */
     private final TreeMap<String, String> components = new TreeMap<>();
 
-    private final boolean mariadb;
+    private final SqlDialect dialect;
 
     /** An account, which a server names as {@code 'name'@'host'}. */
     private record Grantee(String name, String host) {
@@ -56,11 +56,11 @@ final class AccountChecks {
     }
 
     /** Creates an instance that knows no accounts yet. */
-    AccountChecks(MysqlSettings settings, boolean mariadb) {
-        this.mariadb = mariadb;
+    AccountChecks(MysqlSettings settings, SqlDialect dialect) {
+        this.dialect = dialect;
         this.user = settings.agent().user();
         this.replicationUser = settings.replication().user();
-        this.fenceBypassPrivileges = mariadb ? List.of("READ_ONLY ADMIN") : List.of("SUPER", "CONNECTION_ADMIN");
+        this.fenceBypassPrivileges = dialect.fenceBypassPrivileges();
     }
 
     /** The query for the accounts' rights; its result goes to {@link #read}. A digest of rights doesn't depend on their order. */
@@ -100,14 +100,14 @@ final class AccountChecks {
             problems.add(Problem.info(
                     ProblemCode.MISSING_PRIVILEGES,
                     "The agent cannot see which accounts bypass a fence or are missing on a replica.",
-                    "Run: GRANT SELECT ON mysql.* TO " + SqlEngine.quote(user) + "@'localhost'"));
+                    "Run: GRANT SELECT ON mysql.* TO " + SqlLiterals.quote(user) + "@'localhost'"));
         }
     }
 
     private Problem fenceBypassProblem(String account, String privileges) {
         String remedy = "Run: REVOKE " + privileges + " ON *.* FROM " + account;
         // No account writes on a super_read_only server, but one with SUPER may open it.
-        return mariadb
+        return dialect == SqlDialect.MARIADB
                 ? Problem.warning(
                         ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can write on a fenced server.", remedy)
                 : Problem.info(ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can bypass a fence.", remedy);
@@ -122,7 +122,7 @@ final class AccountChecks {
         return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(WHAT))) FROM (SELECT GRANTEE, CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE,"
                 + " TABLE_SCHEMA, TABLE_NAME) AS WHAT FROM information_schema.TABLE_PRIVILEGES UNION ALL SELECT GRANTEE, CONCAT_WS(' ',"
                 + " PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) FROM information_schema.COLUMN_PRIVILEGES"
-                + (mariadb
+                + (dialect == SqlDialect.MARIADB
                         // Not of procedures: there a replica gives rights on a new one to another account than its
                         // source.
                         ? unionSelect(grantee("User", "Host"), "Role, Admin_option", "roles_mapping")
@@ -149,9 +149,9 @@ final class AccountChecks {
                                 + unionSelect(
                                         grantee("User", "Host"), "'login', plugin, ssl_type, account_locked", "user"))
                 + ") each_right GROUP BY GRANTEE;SELECT COUNT(*) FROM mysql.user WHERE User="
-                + SqlEngine.quote(replicationUser)
+                + SqlLiterals.quote(replicationUser)
                 + " AND max_questions + max_updates + max_connections + max_user_connections > 0"
-                + (mariadb ? "" : ";SELECT component_urn FROM mysql.component");
+                + (dialect == SqlDialect.MARIADB ? "" : ";SELECT component_urn FROM mysql.component");
     }
 
     private static String unionSelect(String grantee, String columns, String table) {
@@ -177,7 +177,7 @@ final class AccountChecks {
             problems.add(Problem.warning(
                     ProblemCode.REPLICATION_ACCOUNT_LIMITED,
                     "The replication account has resource limits, so replicas may be rejected after a switch.",
-                    "Run: ALTER USER " + SqlEngine.quote(replicationUser)
+                    "Run: ALTER USER " + SqlLiterals.quote(replicationUser)
                             + "@'%' WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 MAX_QUERIES_PER_HOUR 0"));
         }
         for (QueryResult installed : results.subList(2, results.size())) {
@@ -207,6 +207,8 @@ final class AccountChecks {
         ConfigSnapshot config = ConfigSnapshot.ofAccounts(
                         serverKind, digests, all -> Integer.toHexString(all.hashCode()))
                 .with(ConfigSnapshot.LOCAL_ACCOUNTS, ConfigSnapshot.formatList(localAccounts));
-        return mariadb ? config : config.with(ConfigSnapshot.COMPONENTS, ConfigSnapshot.formatList(components));
+        return dialect == SqlDialect.MARIADB
+                ? config
+                : config.with(ConfigSnapshot.COMPONENTS, ConfigSnapshot.formatList(components));
     }
 }

@@ -47,7 +47,7 @@ final class BackupServer implements AutoCloseable {
     private static final int MAX_CLIENTS = 32;
     private static final int MAX_CLIENTS_PER_ADDRESS = 8;
 
-    private final SqlEngine engine;
+    private final RebuildCoordinator rebuilds;
     private final MysqlSettings settings;
     private final @Nullable TlsContext tls;
     private final ConnectionLimits limits = new ConnectionLimits("copies", MAX_CLIENTS, MAX_CLIENTS_PER_ADDRESS);
@@ -101,8 +101,8 @@ final class BackupServer implements AutoCloseable {
         }
     }
 
-    BackupServer(SqlEngine engine, MysqlSettings settings, @Nullable TlsContext tls) {
-        this.engine = engine;
+    BackupServer(RebuildCoordinator rebuilds, MysqlSettings settings, @Nullable TlsContext tls) {
+        this.rebuilds = rebuilds;
         this.settings = settings;
         this.tls = tls;
         acceptThread.setDaemon(true);
@@ -216,10 +216,10 @@ final class BackupServer implements AutoCloseable {
     }
 
     private void send(Transfer transfer) throws EngineException, MysqlException, IOException {
-        engine.requireCompleteData("copying this server's data");
-        Path program = engine.tools().find("mariadb-backup");
+        rebuilds.requireCompleteData("copying this server's data");
+        Path program = rebuilds.tools().find("mariadb-backup");
         String binlogState;
-        try (MysqlConnection session = engine.openSession(System.nanoTime() + COMMAND_TIMEOUT_NANOS)) {
+        try (MysqlConnection session = rebuilds.local().openSession(System.nanoTime() + COMMAND_TIMEOUT_NANOS)) {
             binlogState = session.run("SELECT @@global.gtid_binlog_state", System.nanoTime() + COMMAND_TIMEOUT_NANOS)
                     .get(0)
                     .text(0, 0);

@@ -32,7 +32,7 @@ final class BlockedCloneResolver implements AutoCloseable {
     private static final String COUNT_BACKUPS = "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
             + " WHERE STATE LIKE 'Waiting for backup lock%' AND INFO LIKE 'BACKUP STAGE%'";
 
-    private final boolean mariadb;
+    private final SqlDialect dialect;
     private final ConnectionReset connectionReset;
     private final BlockedWriteResolver writeResolver;
     private final SemiSyncDriftDetector driftDetector;
@@ -52,11 +52,11 @@ final class BlockedCloneResolver implements AutoCloseable {
 
     BlockedCloneResolver(
             MysqlSettings settings,
-            boolean mariadb,
+            SqlDialect dialect,
             ConnectionReset connectionReset,
             BlockedWriteResolver writeResolver,
             SemiSyncDriftDetector driftDetector) {
-        this.mariadb = mariadb;
+        this.dialect = dialect;
         this.connectionReset = connectionReset;
         this.writeResolver = writeResolver;
         this.driftDetector = driftDetector;
@@ -100,7 +100,7 @@ final class BlockedCloneResolver implements AutoCloseable {
         } else if ((lockRequested || waitedMillis >= GRACE_MILLIS) && nowNanos - probedNanos >= POLL_NANOS) {
             probedNanos = nowNanos;
             boolean cloning = connection
-                            .run(server, mariadb ? COUNT_BACKUPS : COUNT_CLONES, deadline)
+                            .run(server, dialect == SqlDialect.MARIADB ? COUNT_BACKUPS : COUNT_CLONES, deadline)
                             .get(0)
                             .number(0, "COUNT(*)", 0)
                     > 0;
@@ -116,7 +116,7 @@ final class BlockedCloneResolver implements AutoCloseable {
     private void releaseCommits(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
         try {
-            if (!mariadb) {
+            if (dialect == SqlDialect.MYSQL) {
                 releaseAllCommits(connection, server, deadline);
             } else if (connectionReset.reset() >= 0) {
                 // A client whose connection is still there would hear that its commit is safe.

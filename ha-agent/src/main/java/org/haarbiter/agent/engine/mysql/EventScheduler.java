@@ -33,18 +33,18 @@ final class EventScheduler {
     private EventScheduler() {}
 
     /** Enables the replicated events on a primary, if the operator has asked for that. An event that can't be enabled doesn't keep the others off: {@link #checkEvents} reports it. */
-    static void enable(SqlEngine engine, long deadline) throws EngineException {
-        if (!engine.settings().manageEvents()) {
+    static void enable(CommandRunner commands, boolean managed, long deadline) throws EngineException {
+        if (!managed) {
             return;
         }
         QueryResult events =
-                engine.run(OPERATION, REPLICA_DISABLED_SQL, deadline).get(0);
+                commands.run(OPERATION, REPLICA_DISABLED_SQL, deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
             try {
-                engine.tryRun(enableSql(events, i), deadline);
+                commands.tryRun(enableSql(events, i), deadline);
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.REFUSED) {
-                    throw engine.failure(OPERATION, e);
+                    throw commands.failure(OPERATION, e);
                 }
                 LOG.warn("enabling event {}.{}: {}", events.text(i, 0), events.text(i, 1), e.getMessage());
             }
@@ -105,8 +105,8 @@ final class EventScheduler {
     private static String enableSql(QueryResult events, int row) {
         String definer = events.text(row, 2);
         int separator = definer.lastIndexOf('@');
-        return "ALTER DEFINER=" + SqlEngine.quote(definer.substring(0, Math.max(0, separator))) + "@"
-                + SqlEngine.quote(definer.substring(separator + 1)) + " EVENT " + quoteIdentifier(events.text(row, 0))
+        return "ALTER DEFINER=" + SqlLiterals.quote(definer.substring(0, Math.max(0, separator))) + "@"
+                + SqlLiterals.quote(definer.substring(separator + 1)) + " EVENT " + quoteIdentifier(events.text(row, 0))
                 + "."
                 + quoteIdentifier(events.text(row, 1)) + " ENABLE";
     }

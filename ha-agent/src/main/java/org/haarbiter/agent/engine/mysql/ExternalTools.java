@@ -22,11 +22,11 @@ final class ExternalTools {
     private static final int TAIL_BYTES = 600;
 
     private final @Nullable Path directory;
-    private final boolean mariadb;
+    private final SqlDialect dialect;
 
-    ExternalTools(@Nullable Path directory, boolean mariadb) {
+    ExternalTools(@Nullable Path directory, SqlDialect dialect) {
         this.directory = directory;
-        this.mariadb = mariadb;
+        this.dialect = dialect;
     }
 
     /**
@@ -40,7 +40,7 @@ final class ExternalTools {
             if (!Files.isExecutable(candidate)) {
                 continue;
             }
-            if (mariadb) {
+            if (dialect == SqlDialect.MARIADB) {
                 return candidate;
             }
             String version = version(candidate);
@@ -49,7 +49,7 @@ final class ExternalTools {
             }
             rejected.add(candidate + " says '" + version + "'");
         }
-        throw new EngineException("there is no " + name + " of " + (mariadb ? "MariaDB" : "MySQL") + " in "
+        throw new EngineException("there is no " + name + " of " + dialect.productName() + " in "
                 + (directory == null ? "PATH" : directory + " or PATH")
                 + (rejected.isEmpty() ? "" : " (" + String.join("; ", rejected) + ")")
                 + ": install it beside the agent, or say in server.tools-directory where it is");

@@ -48,20 +48,20 @@ final class LocalGtidSkipper {
      *
      * @param session stays usable
      */
-    static void skip(MariadbEngine engine, MysqlConnection session) throws MysqlException {
+    static void skip(Path dataDirectory, ExternalTools tools, MysqlConnection session) throws MysqlException {
         long deadline = System.nanoTime() + TIMEOUT_NANOS;
         List<QueryResult> results = session.run(
                 POSITIONS_SQL + ";SELECT @@server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS", deadline);
         String applied = results.get(0).text(0, 0);
         MariadbErrantTransactions errant = new MariadbErrantTransactions(
                 parse(applied), parse(results.get(0).text(0, 1)), parse(applied));
-        Path base = engine.settings().dataDirectory().resolve(results.get(2).text(0, 0));
+        Path base = dataDirectory.resolve(results.get(2).text(0, 0));
         List<Path> logs = new ArrayList<>();
         for (int i = 0; i < results.get(3).size(); i++) {
             logs.add(base.resolveSibling(results.get(3).text(i, 0)));
         }
         try {
-            if (errant.isEmpty() || !isHarmless(engine, errant, results.get(1).text(0, 0), logs, deadline)) {
+            if (errant.isEmpty() || !isHarmless(tools, errant, results.get(1).text(0, 0), logs, deadline)) {
                 return;
             }
         } catch (EngineException | IOException e) {
@@ -86,11 +86,11 @@ final class LocalGtidSkipper {
     }
 
     private static boolean isHarmless(
-            MariadbEngine engine, MariadbErrantTransactions errant, String serverId, List<Path> logs, long deadline)
+            ExternalTools tools, MariadbErrantTransactions errant, String serverId, List<Path> logs, long deadline)
             throws EngineException, IOException {
         Path directory = Files.createTempDirectory("ha-agent-own-");
         try {
-            Path file = new ErrantTransactionExporter(engine.tools(), errant)
+            Path file = new ErrantTransactionExporter(tools, errant)
                     .export(serverId, logs, directory, deadline)
                     .file();
             try {

@@ -42,7 +42,8 @@ final class MariadbBackupRestore {
     private static final long PROGRESS_INTERVAL_BYTES = 1 << 24;
     private static final long RESERVE_BYTES = 1L << 26;
 
-    private final MariadbEngine engine;
+    private final RebuildCoordinator rebuilds;
+    private final LocalServer local;
     private final MysqlSettings settings;
     private final HostPort donor;
     private final @Nullable TlsContext tls;
@@ -55,20 +56,21 @@ final class MariadbBackupRestore {
     private final List<UnmanagedChannels.Channel> unmanagedChannels;
 
     MariadbBackupRestore(
-            MariadbEngine engine,
+            RebuildCoordinator rebuilds,
             HostPort donor,
             @Nullable TlsContext tls,
             ProgressListener progress,
             long deadlineNanos) {
-        this.engine = engine;
-        this.settings = engine.settings();
+        this.rebuilds = rebuilds;
+        this.local = rebuilds.local();
+        this.settings = local.settings();
         this.donor = donor;
         this.tls = tls;
         this.progress = progress;
         this.deadline = deadlineNanos;
         this.operation = "rebuilding from " + donor;
         this.dataDirectory = settings.dataDirectory();
-        this.unmanagedChannels = engine.unmanagedChannels().current();
+        this.unmanagedChannels = rebuilds.unmanagedChannels().current();
     }
 
     void run() throws EngineException {
@@ -76,7 +78,7 @@ final class MariadbBackupRestore {
             restore();
         } catch (EngineException e) {
             // What is to be done depends on how far it went.
-            String outcome = engine.marker().content() == null
+            String outcome = rebuilds.marker().content() == null
                     ? "; this server's data is as before"
                     : "; this server's data isn't whole: ask for a rebuild again";
             throw new EngineException(e.getMessage() + outcome, e);
@@ -92,10 +94,10 @@ final class MariadbBackupRestore {
                             ? "copy-port"
                             : "server.stop-command or server.start-command"));
         }
-        Path backupTool = engine.tools().find("mariadb-backup");
-        Path mbstream = engine.tools().find("mbstream");
+        Path backupTool = rebuilds.tools().find("mariadb-backup");
+        Path mbstream = rebuilds.tools().find("mbstream");
         checkServer();
-        MariadbDataDirectory directory = new MariadbDataDirectory(dataDirectory, engine.tools(), operation, deadline);
+        MariadbDataDirectory directory = new MariadbDataDirectory(dataDirectory, rebuilds.tools(), operation, deadline);
         BackupHeader header;
         try (BackupConnection connection = connect()) {
             header = BackupHeader.read(connection, deadline);
@@ -104,7 +106,7 @@ final class MariadbBackupRestore {
                     Files.getFileStore(dataDirectory).getUsableSpace() >= header.bytes / 10 * 11 + RESERVE_BYTES;
             if (!hasSpaceForBoth) {
                 LOG.warn("{}: no room for a second copy beside the data: they are deleted first", operation);
-                engine.marker().write(donor, "");
+                rebuilds.marker().write(donor, "");
                 stopServer(stopCommand);
                 directory.clear();
             }
@@ -127,7 +129,7 @@ final class MariadbBackupRestore {
             progress.onProgress("PREPARE", header.bytes, header.bytes);
             directory.prepare(backupTool);
             String position = readPosition(directory.incoming());
-            engine.marker().write(donor, "");
+            rebuilds.marker().write(donor, "");
             progress.onProgress("RESTART", header.bytes, header.bytes);
             stopServer(stopCommand);
             directory.replace();
@@ -164,7 +166,7 @@ final class MariadbBackupRestore {
 
     /** Checks that the server can be rebuilt. A stopped server is accepted if an earlier attempt has failed half-way. */
     private void checkServer() throws EngineException {
-        try (MysqlConnection session = engine.openSession(statementDeadline())) {
+        try (MysqlConnection session = local.openSession(statementDeadline())) {
             List<QueryResult> results = session.run(
                     "SELECT @@global.read_only; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('innodb_data_home_dir',"
                             + "'innodb_log_group_home_dir','innodb_undo_directory')",
@@ -181,8 +183,8 @@ final class MariadbBackupRestore {
             }
             session.run("SET GLOBAL read_only=1", statementDeadline());
         } catch (MysqlException e) {
-            if (engine.marker().content() == null || engine.isServerRunning()) {
-                throw engine.failure(operation, e);
+            if (rebuilds.marker().content() == null || local.isRunning()) {
+                throw rebuilds.commands().failure(operation, e);
             }
         }
     }
@@ -323,13 +325,13 @@ final class MariadbBackupRestore {
     }
 
     private void stopServer(String command) throws EngineException {
-        if (!engine.isServerRunning()) {
+        if (!local.isRunning()) {
             return;
         }
         LOG.warn("{}: stopping the server", operation);
         ExternalTools.runShell(operation + ": server.stop-command", command, deadline);
         long stopDeadline = Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS);
-        while (engine.isServerRunning()) {
+        while (local.isRunning()) {
             if (System.nanoTime() - stopDeadline >= 0) {
                 throw new EngineException(operation + ": the server still runs after server.stop-command");
             }
@@ -344,29 +346,29 @@ final class MariadbBackupRestore {
         String statements =
                 // Binary logs may be elsewhere than the data, and those of the time before are still there.
                 "SET GLOBAL read_only=1; STOP ALL SLAVES; RESET SLAVE ALL; RESET MASTER;"
-                        + "SET GLOBAL gtid_binlog_state=" + SqlEngine.quote(mergedState)
-                        + "; SET GLOBAL gtid_slave_pos=" + SqlEngine.quote(position);
+                        + "SET GLOBAL gtid_binlog_state=" + SqlLiterals.quote(mergedState)
+                        + "; SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(position);
         while (true) {
             try (MysqlConnection session = awaitServer(oldDataDirectory)) {
                 session.run(statements, deadline);
                 break;
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.LOST || System.nanoTime() - deadline >= 0) {
-                    throw engine.failure(operation, e);
+                    throw rebuilds.commands().failure(operation, e);
                 }
                 // Whoever supervises it starts it again.
                 LOG.warn("{}: the server ended while it was given the copy's position", operation);
             }
         }
-        engine.marker().remove();
-        engine.unmanagedChannels().onLostInRebuild(unmanagedChannels);
+        rebuilds.marker().remove();
+        rebuilds.unmanagedChannels().onLostInRebuild(unmanagedChannels);
         LOG.info("{}: done: it holds {}", operation, mergedState);
     }
 
     private MysqlConnection awaitServer(Path oldDataDirectory) throws EngineException {
         while (true) {
             try {
-                return engine.openSession(statementDeadline());
+                return local.openSession(statementDeadline());
             } catch (MysqlException e) {
                 if (System.nanoTime() - deadline >= 0) {
                     throw new EngineException(

@@ -29,16 +29,16 @@ final class MariadbChannels implements UnmanagedChannels.Dialect {
 
     @Override
     public String stopReceiverSql(String channel) {
-        return "STOP SLAVE " + SqlEngine.quote(channel) + " IO_THREAD";
+        return "STOP SLAVE " + SqlLiterals.quote(channel) + " IO_THREAD";
     }
 
     @Override
     public String startReceiverSql(String channel) {
-        return "START SLAVE " + SqlEngine.quote(channel) + " IO_THREAD";
+        return "START SLAVE " + SqlLiterals.quote(channel) + " IO_THREAD";
     }
 
     @Override
     public String startSql(String channel) {
-        return "START SLAVE " + SqlEngine.quote(channel);
+        return "START SLAVE " + SqlLiterals.quote(channel);
     }
 }

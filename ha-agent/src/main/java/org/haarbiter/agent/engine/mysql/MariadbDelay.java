@@ -15,6 +15,12 @@ final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
     private static final String OPERATION = "taking off the replica's delay";
 
+    /** Stops the receiver thread, even if its source does not respond. */
+    @FunctionalInterface
+    interface ReceiverControl {
+        void stop(String operation, long deadline) throws EngineException;
+    }
+
     private MariadbDelay() {}
 
     /**
@@ -23,10 +29,15 @@ final class MariadbDelay {
      *
      * @return whether a delay was taken off
      */
-    static boolean remove(MariadbEngine engine, MariadbGtidSet applied, MariadbGtidSet target, long deadline)
+    static boolean remove(
+            CommandRunner commands,
+            ReceiverControl receiver,
+            MariadbGtidSet applied,
+            MariadbGtidSet target,
+            long deadline)
             throws EngineException {
         QueryResult status =
-                engine.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
+                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
         if (status.isEmpty() || status.number(0, "SQL_Delay", 0) <= 0) {
             return false;
         }
@@ -35,13 +46,13 @@ final class MariadbDelay {
             return false;
         }
         LOG.warn("{} of {} s", OPERATION, status.text(0, "SQL_Delay"));
-        engine.stopReceiver(OPERATION, deadline);
-        QueryResult stoppedStatus = engine.run(OPERATION, "STOP SLAVE SQL_THREAD;SHOW SLAVE STATUS", deadline)
+        receiver.stop(OPERATION, deadline);
+        QueryResult stoppedStatus = commands.run(OPERATION, "STOP SLAVE SQL_THREAD;SHOW SLAVE STATUS", deadline)
                 .get(1);
-        engine.run(
+        commands.run(
                 OPERATION,
                 "CHANGE MASTER TO MASTER_DELAY=0, RELAY_LOG_FILE="
-                        + SqlEngine.quote(stoppedStatus.text(0, "Relay_Log_File")) + ", RELAY_LOG_POS="
+                        + SqlLiterals.quote(stoppedStatus.text(0, "Relay_Log_File")) + ", RELAY_LOG_POS="
                         + stoppedStatus.number(0, "Relay_Log_Pos", 4) + ";START SLAVE SQL_THREAD",
                 deadline);
         return true;
@@ -51,14 +62,14 @@ final class MariadbDelay {
      * True if the replica applies changes late on purpose. Such a replica needn't apply what it received before it follows another
      * source. The candidate has all of it, and sends it again.
      */
-    static boolean isDelayed(SqlEngine engine, long deadline) throws EngineException {
+    static boolean isDelayed(CommandRunner commands, long deadline) throws EngineException {
         QueryResult status =
-                engine.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
+                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
         return !status.isEmpty() && status.number(0, "SQL_Delay", 0) > 0;
     }
 
     /** Switches a server that has applied everything back to GTIDs. The rest of its relay log is dropped. */
-    static void switchToGtid(SqlEngine engine, long deadline) throws EngineException {
-        engine.run(OPERATION, "STOP SLAVE SQL_THREAD;CHANGE MASTER TO MASTER_USE_GTID=slave_pos", deadline);
+    static void switchToGtid(CommandRunner commands, long deadline) throws EngineException {
+        commands.run(OPERATION, "STOP SLAVE SQL_THREAD;CHANGE MASTER TO MASTER_USE_GTID=slave_pos", deadline);
     }
 }

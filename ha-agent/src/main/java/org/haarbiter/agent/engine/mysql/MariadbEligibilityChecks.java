@@ -125,7 +125,7 @@ final class MariadbEligibilityChecks {
         List<QueryResult> results =
                 session.run(MysqlEligibilityChecks.SCHEDULER_SQL + ";" + Privileges.sql(user), deadline);
         Privileges privileges = new Privileges(results.get(1));
-        privileges.check(PROMOTION_PRIVILEGES, MariadbEngine.PRIVILEGES, found);
+        privileges.check(PROMOTION_PRIVILEGES, SqlDialect.MARIADB.agentPrivileges(), found);
         // SUPER is for the scheduler, which must be off while the server is fenced: read-only doesn't stop every
         // definer.
         String grant = privileges.grantSql(List.of("EVENT", "SUPER"));

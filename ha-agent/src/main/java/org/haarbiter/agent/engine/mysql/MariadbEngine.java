@@ -1,12 +1,10 @@
 package org.haarbiter.agent.engine.mysql;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -30,10 +28,6 @@ import org.slf4j.LoggerFactory;
 public final class MariadbEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbEngine.class);
 
-    /** MariaDB's traits: a restart drops changes that were received and not yet applied, even acknowledged ones. */
-    private static final EngineCapabilities CAPABILITIES =
-            new EngineCapabilities("mariadb", PositionKind.MARIADB_GTID, false);
-
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 60_000_000;
     private static final long FENCE_TIMEOUT_NANOS = 100_000_000;
@@ -56,31 +50,7 @@ public final class MariadbEngine extends SqlEngine {
     /** The error for a missing or damaged file of replication settings, or a relay log that such a file names. */
     private static final int MASTER_INFO_ERROR = 1201;
 
-    static final List<String> PRIVILEGES = List.of(
-            "BINLOG MONITOR",
-            "SLAVE MONITOR",
-            "READ_ONLY ADMIN",
-            "REPLICATION MASTER ADMIN",
-            "REPLICATION SLAVE ADMIN",
-            "CONNECTION ADMIN",
-            "PROCESS",
-            "RELOAD");
-
-    /**
-     * The table and condition that select clients' sessions. POSITIONS below gives what was applied, and what each server wrote into the
-     * binary log: the latter shows diverged histories.
-     */
-    private static final String CLIENT_SESSIONS_CLAUSE = " information_schema.PROCESSLIST WHERE COMMAND NOT IN"
-            + " ('Daemon','Slave_IO','Slave_SQL','Slave_worker','Binlog Dump','Connect')";
-
-    /** The query for clients' sessions, for {@link BlockedWriteResolver}. */
-    static final String SESSIONS_SQL =
-            "SELECT ID, USER, HOST LIKE '%:%' AS REMOTE, COMMAND, TIME FROM" + CLIENT_SESSIONS_CLAUSE;
-
-    /** The query for {@link GlobalLockDetector}. MariaDB doesn't show which session holds the lock. */
-    static final String GLOBAL_LOCK_SQL = "SELECT COUNT(*) AS WAITING, 0 AS HOLDER FROM information_schema.PROCESSLIST"
-            + " WHERE STATE='Waiting for backup lock' AND INFO NOT REGEXP '^(BACKUP|ALTER|CREATE|DROP|RENAME|TRUNCATE|OPTIMIZE) '";
-
+    /** The query for what was applied, and what each server wrote into the binary log. The latter shows diverged histories. */
     private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
 
     private volatile String purged = "";
@@ -90,6 +60,7 @@ public final class MariadbEngine extends SqlEngine {
     /** The applier's progress over all attempts to change the source; one attempt may be too short to tell. Command thread only. */
     private ApplierStallDetector repointStallDetector = new ApplierStallDetector();
 
+    private final MariadbDelay.ReceiverControl receiverControl = this::stopReceiver;
     private final MariadbRelayLogRecovery relayRecovery = new MariadbRelayLogRecovery();
     private final @Nullable TlsContext tls;
     private final @Nullable BackupServer backupServer;
@@ -105,16 +76,15 @@ public final class MariadbEngine extends SqlEngine {
      * @throws org.haarbiter.common.settings.SettingsException where the TLS files can't be used
      */
     public MariadbEngine(MysqlSettings settings) {
-        super(settings);
+        super(settings, SqlDialect.MARIADB, new MariadbChannels());
         this.scheduler = new MariadbScheduler(settings.manageEvents());
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
-        this.backupServer = settings.rebuild().backupPort() > 0 ? new BackupServer(this, settings, tls) : null;
+        this.backupServer = settings.rebuild().backupPort() > 0 ? new BackupServer(rebuilds, settings, tls) : null;
     }
 
     @Override
-    @Nullable
-    Problem backupProblem() {
+    public @Nullable Problem backupProblem() {
         BackupServer server = backupServer;
         return server == null ? null : server.unavailable();
     }
@@ -132,18 +102,13 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public EngineCapabilities capabilities() {
-        return CAPABILITIES;
-    }
-
-    @Override
-    String probeSql() {
+    public String probeSql() {
         return "SELECT @@server_id, @@version, @@global.read_only, @@global.gtid_slave_pos, @@global.gtid_binlog_state,"
                 + " @@global.event_scheduler";
     }
 
     @Override
-    ProbeResult parseProbe(QueryResult rows) {
+    public ProbeResult parseProbe(QueryResult rows) {
         scheduler.onProbe(rows.text(0, 5));
         return new ProbeResult(
                 rows.text(0, 0),
@@ -155,10 +120,11 @@ public final class MariadbEngine extends SqlEngine {
 
     /** Learns which GTIDs were purged: the oldest binary log begins with the newest GTIDs of the purged logs before it. */
     @Override
-    void refreshMetadata(ServerProcess server, long deadline) throws MysqlException {
+    public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
         // It waits for as long as commits wait for acknowledgements.
         QueryResult events =
-                runCheckQuery(server, "SHOW BINLOG EVENTS LIMIT 4", deadline).get(0);
+                connection.run(server, "SHOW BINLOG EVENTS LIMIT 4", deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
             if (events.text(i, "Event_type").equals("Gtid_list")) {
                 purged =
@@ -178,7 +144,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    String replicationSql() {
+    public String replicationSql() {
         return "SHOW SLAVE STATUS;"
                 + "SELECT @@global.max_connections AS MAX_CONNECTIONS, @@global.rpl_semi_sync_master_enabled AS"
                 + " SOURCE_ENABLED, @@global.rpl_semi_sync_master_timeout AS SOURCE_TIMEOUT,"
@@ -193,7 +159,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
+    public ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
         QueryResult channel = results.get(0);
         QueryResult settings = results.get(1);
         QueryResult counters = results.get(2);
@@ -251,66 +217,19 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void onAttach(ServerProcess server, long deadline) {
+    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline) {
         relayRecovery.onRestart();
         scheduler.onRestart();
     }
 
     @Override
-    long lostMillis() {
+    public long lostMillis() {
         return relayRecovery.lostMillis();
     }
 
     @Override
-    String grantSql() {
-        return "GRANT " + String.join(", ", PRIVILEGES) + " ON *.* TO "
-                + quote(settings().agent().user()) + "@'localhost'; GRANT SELECT ON mysql.* TO "
-                + quote(settings().agent().user())
-                + "@'localhost'";
-    }
-
-    @Override
-    List<Problem> checkDurability(MysqlConnection session, long deadline) throws MysqlException {
-        List<QueryResult> results = session.run(
-                "SELECT VARIABLE_NAME, GLOBAL_VALUE FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN"
-                        + " ('GTID_STRICT_MODE','SYNC_BINLOG',"
-                        + "'INNODB_FLUSH_LOG_AT_TRX_COMMIT','SYNC_RELAY_LOG',"
-                        + "'RPL_SEMI_SYNC_MASTER_WAIT_POINT','INIT_RPL_ROLE');"
-                        + "SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE"
-                        + " VARIABLE_NAME IN ('READ_ONLY');" + SqlConfigReader.UNPERSISTED_SQL,
-                deadline);
-        List<Problem> problems = new ArrayList<>();
-        QueryResult variables = results.get(0);
-        checkVariable(problems, variables, "GTID_STRICT_MODE", "ON", "Diverged histories go undetected.");
-        checkVariable(problems, variables, "SYNC_BINLOG", "1", "A host crash loses acknowledged writes.");
-        checkVariable(
-                problems,
-                variables,
-                "INNODB_FLUSH_LOG_AT_TRX_COMMIT",
-                "3",
-                "After a crash the server discards the last writes that it acknowledged.");
-        checkVariable(
-                problems,
-                variables,
-                "SYNC_RELAY_LOG",
-                "1",
-                "A host crash loses transactions that this replica acknowledged.");
-        checkVariable(
-                problems,
-                variables,
-                "INIT_RPL_ROLE",
-                "SLAVE",
-                "After a crash the server keeps errant transactions and cannot rejoin.");
-        if (results.get(1).variable("READ_ONLY").equals("COMPILE-TIME")) {
-            problems.add(startsWritable("read_only"));
-        }
-        addIfAny(problems, SqlConfigReader.unpersistedProblem(results.get(2).text(0, 0)));
-        return problems;
-    }
-
-    @Override
-    void checkDynamicSettings(CheckRunner checks) throws MysqlException {
-        MariadbEligibilityChecks.checkDynamicSettings(checks, hasSource());
+    public void checkDynamicSettings(CheckRunner checks) throws MysqlException {
+        MariadbEligibilityChecks.checkDynamicSettings(checks, observer.hasSource());
         checks.runAdvisory(
                 "events",
                 (session, deadline, found) ->
@@ -318,19 +237,22 @@ public final class MariadbEngine extends SqlEngine {
         if (controlsScheduler) {
             checks.runAdvisory(
                     "event scheduler",
-                    (session, deadline, found) -> scheduler.reconcile(session, isAdopted(), deadline, found));
+                    (session, deadline, found) -> scheduler.reconcile(session, local.isAdopted(), deadline, found));
         }
-        ReplicaStatus status = lastReplication();
-        if (isAdopted()
+        ReplicaStatus status = observer.lastReplication();
+        if (local.isAdopted()
                 && status != null
                 && status.source() != null
                 && status.applierErrno() == LocalGtidSkipper.OUT_OF_ORDER) {
-            checks.runAdvisory("own transactions", (session, deadline, found) -> LocalGtidSkipper.skip(this, session));
+            checks.runAdvisory(
+                    "own transactions",
+                    (session, deadline, found) ->
+                            LocalGtidSkipper.skip(settings().dataDirectory(), rebuilds.tools(), session));
         }
     }
 
     @Override
-    void checkStaticSettings(CheckRunner checks) throws MysqlException {
+    public void checkStaticSettings(CheckRunner checks) throws MysqlException {
         checks.runBlocking(
                 "privileges for the agent",
                 (session, deadline, found) -> controlsScheduler = MariadbEligibilityChecks.checkPrivileges(
@@ -338,33 +260,28 @@ public final class MariadbEngine extends SqlEngine {
         MysqlEligibilityChecks.checkStartOptions(checks, "slave_skip_errors", "SHOW MASTER STATUS");
     }
 
-    @Override
-    String startApplierSql() {
-        return "START SLAVE";
-    }
-
     // Commands.
 
     @Override
     public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
-        ServerProcess target = fenceTarget();
+        ServerProcess target = fences.fenceTarget();
         if (target == null) {
             return;
         }
         long start = System.nanoTime();
         ResumableQuery readOnlyQuery = new ResumableQuery("SET GLOBAL read_only=1");
-        boolean readOnly = attempt("refusing writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
+        boolean readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
         // Whoever waits for an acknowledgement must not hear of it any more: their commits are let go in the next step.
-        int resetCount = resetConnections();
+        int resetCount = local.resetConnections();
         killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         if (!readOnly) {
-            readOnly = attempt("refusing writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
+            readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
         while (!readOnly && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
             // It waits for what the clients are at, and some of them may not have been cut yet.
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
             killClientSessions(target, stepDeadline);
-            readOnly = attempt("refusing writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
+            readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
             if (!readOnly) {
                 // A server whose queue of connections is full refuses at once.
                 LockSupport.parkNanos(Math.min(stepDeadline - System.nanoTime(), gracePeriod.remainingNanos()));
@@ -372,7 +289,7 @@ public final class MariadbEngine extends SqlEngine {
         }
         if (controlsScheduler) {
             scheduler.onSuspend();
-            attempt(
+            fences.attempt(
                     "stopping the event scheduler",
                     false,
                     target,
@@ -383,13 +300,16 @@ public final class MariadbEngine extends SqlEngine {
             LOG.info("fenced in {} us, {} connections reset", (System.nanoTime() - start) / 1_000, resetCount);
             return;
         }
-        killUnlessFenced(
+        fences.killUnlessFenced(
                 target, "it didn't become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
     }
 
     private void killClientSessions(ServerProcess target, long deadline) {
-        List<QueryResult> sessions = queryOrNull(
-                "looking who is connected", target, "SELECT DISTINCT USER FROM" + CLIENT_SESSIONS_CLAUSE, deadline);
+        List<QueryResult> sessions = fences.queryOrNull(
+                "looking who is connected",
+                target,
+                "SELECT DISTINCT USER FROM" + SqlDialect.MARIADB_CLIENT_SESSIONS,
+                deadline);
         if (sessions == null) {
             return;
         }
@@ -402,7 +322,12 @@ public final class MariadbEngine extends SqlEngine {
                     && !user.equals("event_scheduler")
                     && !user.equals("unauthenticated user")
                     && !user.isEmpty()) {
-                attempt("cutting the clients of " + user, false, target, "KILL USER " + quote(user), deadline);
+                fences.attempt(
+                        "cutting the clients of " + user,
+                        false,
+                        target,
+                        "KILL USER " + SqlLiterals.quote(user),
+                        deadline);
             }
         }
     }
@@ -425,19 +350,19 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
         String operation = "cutting replication's input";
-        requireDataAllowingLogReset(operation);
+        rebuilds.requireDataAllowingLogReset(operation);
         long deadline = System.nanoTime() + timeout.toNanos();
-        ServerProcess server = server();
+        ServerProcess server = local.process();
         recoverRelayLog(server, deadline);
         List<QueryResult> results = stopReceiver(operation, deadline);
         scheduleChannelRestart();
         if (results.isEmpty()) {
             return null;
         }
-        return !updateReplication(results, 1).applierRunning()
+        return !observer.updateReplication(results, 1).applierRunning()
                         && resumeRelayLog(server, parseProbe(results.get(1)).applied(), deadline)
                 ? null
-                : toObservation(server, results, 1);
+                : observer.toObservation(server, results, 1);
     }
 
     /**
@@ -446,13 +371,14 @@ public final class MariadbEngine extends SqlEngine {
      */
     private boolean resumeRelayLog(ServerProcess server, Position applied, long deadline) throws EngineException {
         String operation = "looking what was received";
-        QueryResult status = run(operation, "SHOW SLAVE STATUS", deadline).get(0);
+        QueryResult status =
+                commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
         if (status.isEmpty() || applied.covers(parse(status.text(0, "Gtid_IO_Pos")))) {
             return false;
         }
         // What follows goes into a new one, as after a restart.
-        run("ending the relay log", "FLUSH RELAY LOGS", deadline);
-        relayRecovery.resume(this, server.instance(), status, deadline);
+        commands.run("ending the relay log", "FLUSH RELAY LOGS", deadline);
+        relayRecovery.resume(commands, server.instance(), status, deadline);
         return true;
     }
 
@@ -461,12 +387,12 @@ public final class MariadbEngine extends SqlEngine {
      * its session there. So that connection is reset until the statement returns. If the agent may not reset connections and the source
      * has become quiet, the thread is killed first.
      *
-     * @return the statement's result, followed by the results of {@link #fullProbeSql}; empty if the server has no source
+     * @return the statement's result, followed by the results of {@link SqlObserver#fullProbeSql}; empty if the server has no source
      */
-    List<QueryResult> stopReceiver(String operation, long deadline) throws EngineException {
-        ReplicaStatus status = lastReplication();
-        long lastSeenMillis = sourceLastSeenMillis();
-        if (!canResetConnections()
+    private List<QueryResult> stopReceiver(String operation, long deadline) throws EngineException {
+        ReplicaStatus status = observer.lastReplication();
+        long lastSeenMillis = observer.sourceLastSeenMillis();
+        if (!local.canResetConnections()
                 && status != null
                 && status.receiver() == ReplicaStatus.ReceiverState.RUNNING
                 && (lastSeenMillis < 0 || lastSeenMillis > SOURCE_IDLE_MILLIS)) {
@@ -478,36 +404,38 @@ public final class MariadbEngine extends SqlEngine {
                 startNanos + Math.min(ApplierStallDetector.STALL_TIMEOUT_NANOS, Math.max(0, deadline - startNanos) / 2);
         boolean disconnected = false;
         long pauseNanos = INITIAL_RESET_PAUSE_NANOS;
-        long waitNanos =
-                canResetConnections() && status != null ? QUERY_WAIT_NANOS : Math.max(0, readerDeadline - startNanos);
-        ResumableQuery stop = new ResumableQuery("STOP SLAVE IO_THREAD;" + fullProbeSql());
+        long waitNanos = local.canResetConnections() && status != null
+                ? QUERY_WAIT_NANOS
+                : Math.max(0, readerDeadline - startNanos);
+        ResumableQuery stop = new ResumableQuery("STOP SLAVE IO_THREAD;" + observer.fullProbeSql());
         while (true) {
             try {
-                return tryRun(stop, Math.min(deadline, System.nanoTime() + waitNanos));
+                return commands.tryRun(stop, Math.min(deadline, System.nanoTime() + waitNanos));
             } catch (MysqlException e) {
                 if (isNotReplicaError(e)) {
                     return List.of();
                 }
                 if (e.kind() != MysqlException.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
-                    throw failure(operation, e);
+                    throw commands.failure(operation, e);
                 }
             }
             HostPort source = status == null ? null : status.source();
             if (source != null) {
-                resetOutgoing(source.port(), server());
+                local.resetOutgoing(source.port(), local.process());
             }
             if (!disconnected && System.nanoTime() - readerDeadline >= 0) {
                 disconnected = true;
-                killClientSessions(server(), System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
+                killClientSessions(local.process(), System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
             }
-            waitNanos =
-                    canResetConnections() && status != null ? pauseNanos : Math.max(0, deadline - System.nanoTime());
+            waitNanos = local.canResetConnections() && status != null
+                    ? pauseNanos
+                    : Math.max(0, deadline - System.nanoTime());
             pauseNanos = Math.min(2 * pauseNanos, QUERY_WAIT_NANOS);
         }
     }
 
     private void killReceiver(String operation, long deadline) throws EngineException {
-        QueryResult threads = run(
+        QueryResult threads = commands.run(
                         operation, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'", deadline)
                 .get(0);
         if (threads.size() > 1) {
@@ -515,9 +443,9 @@ public final class MariadbEngine extends SqlEngine {
             return;
         }
         for (int i = 0; i < threads.size(); i++) {
-            queryOrNull(
+            fences.queryOrNull(
                     "ending the thread that receives",
-                    server(),
+                    local.process(),
                     "KILL " + threads.text(i, 0),
                     System.nanoTime() + QUERY_WAIT_NANOS);
         }
@@ -535,10 +463,10 @@ public final class MariadbEngine extends SqlEngine {
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         requireAtMostOne(request.requiredAcks());
-        ReplicaStatus status = lastReplication();
+        ReplicaStatus status = observer.lastReplication();
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
-        if (!replicasAttached || !hasApplied(request.targetPosition())) {
-            List<QueryResult> positions = run(
+        if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
+            List<QueryResult> positions = commands.run(
                     "starting a binary log",
                     (replicasAttached ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL,
                     deadline);
@@ -550,13 +478,13 @@ public final class MariadbEngine extends SqlEngine {
         }
         // The applier first: the position shows its last transaction a moment before that one's commit has ended, which
         // would then wait for an acknowledgement that never comes. Before opening: no commit may go through without.
-        run(
+        commands.run(
                 "requiring " + request.requiredAcks() + " acknowledgements",
                 (status == null || status.source() != null ? "STOP SLAVE;" : "")
                         + requiredAcksSql(request.requiredAcks()),
                 deadline);
-        requireLease(request, leaseValid, deadline);
-        run("opening writes", ALLOW_WRITES, deadline);
+        fences.requireLease(request, leaseValid, deadline);
+        commands.run("opening writes", ALLOW_WRITES, deadline);
     }
 
     /**
@@ -566,21 +494,21 @@ public final class MariadbEngine extends SqlEngine {
     private void enableWritesThenStop(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
             throws EngineException {
         String operation = "opening writes";
-        requireLease(request, leaseValid, deadline);
+        fences.requireLease(request, leaseValid, deadline);
         try {
-            tryRun(
+            commands.tryRun(
                     "STOP SLAVE SQL_THREAD;" + requiredAcksSql(request.requiredAcks()) + ";" + ALLOW_WRITES
                             + ";STOP SLAVE",
                     Math.min(deadline, System.nanoTime() + QUERY_WAIT_NANOS));
             return;
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.NO_ANSWER) {
-                throw failure(operation, e);
+                throw commands.failure(operation, e);
             }
         }
         // Mostly it is the source that doesn't answer.
         stopReceiver(operation, deadline);
-        if (!parseProbe(run(operation, probeSql(), deadline).get(0)).writable()) {
+        if (!parseProbe(commands.run(operation, probeSql(), deadline).get(0)).writable()) {
             throw new EngineException(operation + ": the server hasn't opened them");
         }
     }
@@ -602,8 +530,8 @@ public final class MariadbEngine extends SqlEngine {
             stuckAt = "";
             return applied;
         } catch (EngineException e) {
-            QueryResult latest =
-                    run("looking how far it came", POSITIONS_SQL, deadline).get(0);
+            QueryResult latest = commands.run("looking how far it came", POSITIONS_SQL, deadline)
+                    .get(0);
             String progress = latest.text(0, 0) + " of " + target;
             if (!progress.equals(stuckAt)) {
                 stuckAt = progress;
@@ -630,7 +558,7 @@ public final class MariadbEngine extends SqlEngine {
             // Its own writes of an earlier time are in the binary log only, and MASTER_GTID_WAIT doesn't look there.
             if (union(parse(positions.text(0, 0)), parse(positions.text(0, 1))).covers(parse(target))) {
                 if (delayRemoved) {
-                    MariadbDelay.switchToGtid(this, deadline);
+                    MariadbDelay.switchToGtid(commands, deadline);
                 }
                 return positions;
             }
@@ -639,17 +567,17 @@ public final class MariadbEngine extends SqlEngine {
                 throw new EngineException(operation + ": not reached in time; applied so far: " + positions.text(0, 0));
             }
             if (polled) {
-                ReplicaStatus status = queryReplication(operation, deadline);
+                ReplicaStatus status = observer.queryReplication(operation, deadline);
                 if (status.applierErrno() != 0) {
                     throw new EngineException(operation + ": error " + status.applierErrno() + ": "
                             + ApplierErrorTracker.summarize(status.applierError()));
                 }
                 if (status.semiSync().sourceEnabled()) {
                     // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
-                    run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
+                    commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
                 }
                 MariadbGtidSet applied = union(parse(positions.text(0, 0)), parse(positions.text(0, 1)));
-                if (!delayRemoved && MariadbDelay.remove(this, applied, parse(target), deadline)) {
+                if (!delayRemoved && MariadbDelay.remove(commands, receiverControl, applied, parse(target), deadline)) {
                     delayRemoved = true;
                 } else if (status.source() != null && !status.applierRunning()) {
                     throw new EngineException(operation
@@ -657,14 +585,14 @@ public final class MariadbEngine extends SqlEngine {
                             + positions.text(0, 0));
                 }
                 if (stallDetector != null && stallDetector.isStalled(positions.text(0, 0), System.nanoTime())) {
-                    disconnectReaders(deadline);
+                    evictor.disconnectReaders(deadline);
                 }
             }
             polled = true;
-            positions = run(
+            positions = commands.run(
                             operation,
                             "SELECT MASTER_GTID_WAIT("
-                                    + quote(parse(target).newest().toString()) + ", "
+                                    + SqlLiterals.quote(parse(target).newest().toString()) + ", "
                                     + formatSeconds(Math.min(WAIT_STEP_MILLIS, remainingMillis) * 1_000_000)
                                     + ");" + POSITIONS_SQL,
                             deadline + WAIT_STEP_MILLIS * 1_000_000)
@@ -694,37 +622,37 @@ public final class MariadbEngine extends SqlEngine {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "requiring " + requiredAcks + " acknowledgements";
         verifyRequiredAcks(operation, expectedAcks, deadline);
-        run(operation, requiredAcksSql(requiredAcks), deadline);
-        onRequiredAcksSet();
+        commands.run(operation, requiredAcksSql(requiredAcks), deadline);
+        stallResolver.onRequiredAcksSet();
     }
 
     @Override
     public void finishPromotion(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "forgetting the old source";
-        ReplicaStatus status = queryReplication(operation, deadline);
+        ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
-            run(operation, "STOP SLAVE; RESET SLAVE ALL", deadline);
+            commands.run(operation, "STOP SLAVE; RESET SLAVE ALL", deadline);
         }
         if (status.semiSync().replicaEnabled()) {
-            run(operation, "SET GLOBAL rpl_semi_sync_slave_enabled=0", deadline);
+            commands.run(operation, "SET GLOBAL rpl_semi_sync_slave_enabled=0", deadline);
         }
         scheduleChannelRestart();
-        EventScheduler.enable(this, deadline);
+        EventScheduler.enable(commands, settings().manageEvents(), deadline);
     }
 
     @Override
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "following " + request.source();
-        requireCompleteData(operation);
-        awaitPendingStatement(operation, deadline);
-        recoverRelayLog(server(), deadline);
-        List<QueryResult> results = run(
+        rebuilds.requireCompleteData(operation);
+        evictor.awaitPendingStatement(operation, deadline);
+        recoverRelayLog(local.process(), deadline);
+        List<QueryResult> results = commands.run(
                 operation + ": refusing writes",
-                "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + fullProbeSql(),
+                "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql(),
                 deadline);
-        ReplicaStatus status = updateReplication(results, 2);
+        ReplicaStatus status = observer.updateReplication(results, 2);
         String semiSyncSql = status.semiSync().replicaEnabled() != request.sendsAcks()
                 ? "SET GLOBAL rpl_semi_sync_slave_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
@@ -747,11 +675,12 @@ public final class MariadbEngine extends SqlEngine {
             // It was killed while it dropped its relay logs, and refuses every statement but this one. What they held
             // can't be read by anybody, and it asks its source again from what it has applied.
             LOG.warn("{}: {}; its replication settings are made anew", operation, cause.getMessage());
-            run(operation, "RESET SLAVE ALL", deadline);
-            List<QueryResult> refreshed = run(operation, POSITIONS_SQL + ";" + fullProbeSql(), deadline);
+            commands.run(operation, "RESET SLAVE ALL", deadline);
+            List<QueryResult> refreshed =
+                    commands.run(operation, POSITIONS_SQL + ";" + observer.fullProbeSql(), deadline);
             repoint(
                     request.source(),
-                    updateReplication(refreshed, 1),
+                    observer.updateReplication(refreshed, 1),
                     refreshed.get(0),
                     semiSyncSql,
                     operation,
@@ -761,7 +690,7 @@ public final class MariadbEngine extends SqlEngine {
             scheduleChannelRestart();
         }
         if (status.semiSync().sourceEnabled()) {
-            run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
+            commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
         }
     }
 
@@ -771,10 +700,13 @@ public final class MariadbEngine extends SqlEngine {
      */
     private void recoverRelayLog(ServerProcess server, long deadline) throws EngineException {
         if (!relayRecovery.isRecovered(server.instance())) {
-            QueryResult positions =
-                    run("looking what is applied", POSITIONS_SQL, deadline).get(0);
+            QueryResult positions = commands.run("looking what is applied", POSITIONS_SQL, deadline)
+                    .get(0);
             relayRecovery.recover(
-                    this, server.instance(), union(parse(positions.text(0, 0)), parse(positions.text(0, 1))), deadline);
+                    commands,
+                    server.instance(),
+                    union(parse(positions.text(0, 0)), parse(positions.text(0, 1))),
+                    deadline);
         }
     }
 
@@ -786,11 +718,12 @@ public final class MariadbEngine extends SqlEngine {
         if (stopReceiver(operation, deadline).isEmpty()) {
             return;
         }
-        QueryResult status = run(operation, "SHOW SLAVE STATUS", deadline).get(0);
+        QueryResult status =
+                commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
         long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
-        run(
+        commands.run(
                 operation,
-                "SELECT MASTER_POS_WAIT(" + quote(status.text(0, "Master_Log_File")) + ", "
+                "SELECT MASTER_POS_WAIT(" + SqlLiterals.quote(status.text(0, "Master_Log_File")) + ", "
                         + status.number(0, "Read_Master_Log_Pos", 0) + ", " + formatSeconds(halfTimeoutNanos) + ")",
                 deadline);
     }
@@ -809,7 +742,10 @@ public final class MariadbEngine extends SqlEngine {
             long deadline)
             throws EngineException {
         boolean sameSource = request.source().equals(status.source());
-        if (sameSource && !retriesEverySecond && status.applierRunning() && !MariadbDelay.isDelayed(this, deadline)) {
+        if (sameSource
+                && !retriesEverySecond
+                && status.applierRunning()
+                && !MariadbDelay.isDelayed(commands, deadline)) {
             long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
             // Nobody else may have what it would drop here at the second attempt.
             stuckAt = "";
@@ -821,7 +757,7 @@ public final class MariadbEngine extends SqlEngine {
                 }
                 // What it has received is worth more.
                 LOG.warn("{}: after a break it goes on trying once in a long while: {}", operation, e.getMessage());
-                run(operation, semiSyncSql + "START SLAVE", deadline);
+                commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else if (sameSource) {
             boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
@@ -830,7 +766,7 @@ public final class MariadbEngine extends SqlEngine {
             }
             if (!semiSyncSql.isEmpty() || stopped || !status.applierRunning()) {
                 // Also after error 1236, which the server doesn't retry: the source has caught up by now, or will have.
-                run(operation, semiSyncSql + "START SLAVE", deadline);
+                commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else {
             repoint(request.source(), status, positions, semiSyncSql, operation, deadline);
@@ -848,23 +784,15 @@ public final class MariadbEngine extends SqlEngine {
             throw new EngineException(operation + ": " + status.received().minus(probe.applied())
                     + unappliedMessage(status, "STOP SLAVE; RESET SLAVE, and a restart of this agent"));
         }
-        QueryResult positions = run(operation, POSITIONS_SQL, deadline).get(0);
+        QueryResult positions = commands.run(operation, POSITIONS_SQL, deadline).get(0);
         MariadbErrantTransactions errant =
                 new MariadbErrantTransactions(primary, parse(positions.text(0, 1)), parse(positions.text(0, 0)));
         return errant.isEmpty() ? null : errant;
     }
 
     @Override
-    boolean usesClientCertificate(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
-            throws MysqlException {
-        QueryResult channel =
-                connection.run(server, "SHOW SLAVE STATUS", deadline).get(0);
-        return !channel.isEmpty() && !channel.text(0, "Master_SSL_Cert").isEmpty();
-    }
-
-    @Override
     void replaceData(HostPort donor, ProgressListener progress, long deadline) throws EngineException {
-        new MariadbBackupRestore(this, donor, tls, progress, deadline).run();
+        new MariadbBackupRestore(rebuilds, donor, tls, progress, deadline).run();
     }
 
     /**
@@ -885,24 +813,26 @@ public final class MariadbEngine extends SqlEngine {
         boolean newChannel = status.source() == null;
         if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
             List<QueryResult> results = stopReceiver(operation, deadline);
-            status = results.isEmpty() ? status : updateReplication(results, 1);
+            status = results.isEmpty() ? status : observer.updateReplication(results, 1);
         }
-        if (status.applierRunning() && !MariadbDelay.isDelayed(this, deadline)) {
+        if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
             // Stopping the applier as well drops what it hasn't applied yet.
             positions = awaitAppliedOrStall(
                     positions, status.received().toString(), !source.equals(initialStatus.source()), deadline);
         } else if (initialStatus.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
-            positions = run(operation, POSITIONS_SQL, deadline).get(0);
+            positions = commands.run(operation, POSITIONS_SQL, deadline).get(0);
         }
         relayRecovery.onDropped(union(parse(positions.text(0, 0)), parse(positions.text(0, 1))));
         boolean hasLocalWrites = !parse(positions.text(0, 0)).covers(parse(positions.text(0, 1)));
-        runEvictingReaders(
+        evictor.runEvictingReaders(
                 operation,
-                (newChannel ? "" : "STOP SLAVE;") + semiSyncSql + "CHANGE MASTER TO MASTER_HOST=" + quote(source.host())
+                (newChannel ? "" : "STOP SLAVE;") + semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
+                        + SqlLiterals.quote(source.host())
                         + ", MASTER_PORT=" + source.port()
                         // With this account the agents have tried beforehand whether they can log in there.
-                        + ", MASTER_USER=" + quote(settings().replication().user()) + ", MASTER_PASSWORD="
-                        + quote(settings().replication().password())
+                        + ", MASTER_USER="
+                        + SqlLiterals.quote(settings().replication().user()) + ", MASTER_PASSWORD="
+                        + SqlLiterals.quote(settings().replication().password())
                         + settings().replicationTls().sourceOptions("MASTER")
                         + (newChannel ? settings().replicationTls().newChannelOptions("MASTER") : "")
                         + ", MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2, MASTER_USE_GTID=slave_pos"

@@ -111,10 +111,10 @@ final class MariadbRelayLogRecovery {
      * @param serverInstance the server's current run
      * @param applied the position that the server has applied
      */
-    void recover(MariadbEngine engine, String serverInstance, MariadbGtidSet applied, long deadline)
+    void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, long deadline)
             throws EngineException {
         QueryResult status =
-                engine.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
+                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
         boolean applierRunning =
                 !status.isEmpty() && status.text(0, "Slave_SQL_Running").equals("Yes");
         if (!status.isEmpty()
@@ -123,17 +123,17 @@ final class MariadbRelayLogRecovery {
                 && (!applierRunning || status.text(0, "Using_Gtid").equals("No"))
                 && !status.text(0, "Master_Host").isEmpty()) {
             try {
-                ScanResult scan = read(engine, status, applied, deadline);
+                ScanResult scan = read(commands, status, applied, deadline);
                 if (scan.untouched && scan.contiguous) {
                     if (!applierRunning && !scan.unapplied.isEmpty()) {
-                        startApplier(engine, scan.unapplied, scan.file, scan.position, deadline);
+                        startApplier(commands, scan.unapplied, scan.file, scan.position, deadline);
                     }
                     received = scan.unapplied;
                     complete = true;
                 }
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.REFUSED) {
-                    throw engine.failure(OPERATION, e);
+                    throw commands.failure(OPERATION, e);
                 }
                 // A log that ends in the middle of an event, for one.
                 LOG.warn("{}: the relay logs can't be read ({})", OPERATION, e.getMessage());
@@ -148,10 +148,11 @@ final class MariadbRelayLogRecovery {
      *
      * @param status the replication status
      */
-    void resume(MariadbEngine engine, String serverInstance, QueryResult status, long deadline) throws EngineException {
+    void resume(CommandRunner commands, String serverInstance, QueryResult status, long deadline)
+            throws EngineException {
         MariadbGtidSet gtidSet = parse(status.text(0, "Gtid_IO_Pos"));
         startApplier(
-                engine,
+                commands,
                 gtidSet,
                 status.text(0, "Relay_Log_File"),
                 status.number(0, "Relay_Log_Pos", FIRST_EVENT_OFFSET),
@@ -161,17 +162,17 @@ final class MariadbRelayLogRecovery {
     }
 
     private static void startApplier(
-            MariadbEngine engine, MariadbGtidSet gtids, String file, long position, long deadline)
+            CommandRunner commands, MariadbGtidSet gtids, String file, long position, long deadline)
             throws EngineException {
         LOG.info("{}: {}", OPERATION, gtids);
-        engine.run(
+        commands.run(
                 OPERATION,
-                "CHANGE MASTER TO MASTER_USE_GTID=no, RELAY_LOG_FILE=" + SqlEngine.quote(file) + ", RELAY_LOG_POS="
+                "CHANGE MASTER TO MASTER_USE_GTID=no, RELAY_LOG_FILE=" + SqlLiterals.quote(file) + ", RELAY_LOG_POS="
                         + position + ";START SLAVE SQL_THREAD",
                 deadline);
     }
 
-    private static ScanResult read(MariadbEngine engine, QueryResult status, MariadbGtidSet applied, long deadline)
+    private static ScanResult read(CommandRunner commands, QueryResult status, MariadbGtidSet applied, long deadline)
             throws EngineException, MysqlException {
         ScanResult scan = new ScanResult();
         String log = status.text(0, "Relay_Log_File");
@@ -181,7 +182,7 @@ final class MariadbRelayLogRecovery {
                 : status.number(0, "Relay_Log_Pos", FIRST_EVENT_OFFSET);
         while (name.matches()) {
             try {
-                scan.untouched = read(engine, log, from, applied, scan, deadline) && scan.logCount > 0;
+                scan.untouched = read(commands, log, from, applied, scan, deadline) && scan.logCount > 0;
             } catch (MysqlException e) {
                 if (e.code() == NO_SUCH_LOG && scan.logCount > 0) {
                     return scan;
@@ -199,13 +200,14 @@ final class MariadbRelayLogRecovery {
 
     /** Reads one relay log. Returns whether the log holds nothing but descriptions of its format. */
     private static boolean read(
-            MariadbEngine engine, String log, long from, MariadbGtidSet applied, ScanResult scan, long deadline)
+            CommandRunner commands, String log, long from, MariadbGtidSet applied, ScanResult scan, long deadline)
             throws EngineException, MysqlException {
         boolean onlyFormatEvents = true;
         long next = from;
         while (true) {
-            QueryResult events = engine.tryRun(
-                            "SHOW RELAYLOG EVENTS IN " + SqlEngine.quote(log) + " FROM " + next + " LIMIT " + PAGE_SIZE,
+            QueryResult events = commands.tryRun(
+                            "SHOW RELAYLOG EVENTS IN " + SqlLiterals.quote(log) + " FROM " + next + " LIMIT "
+                                    + PAGE_SIZE,
                             deadline)
                     .get(0);
             if (events.isEmpty() && next == FIRST_EVENT_OFFSET) {

@@ -30,16 +30,16 @@ final class MysqlChannels implements UnmanagedChannels.Dialect {
 
     @Override
     public String stopReceiverSql(String channel) {
-        return "STOP REPLICA IO_THREAD FOR CHANNEL " + SqlEngine.quote(channel);
+        return "STOP REPLICA IO_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
     }
 
     @Override
     public String startReceiverSql(String channel) {
-        return "START REPLICA IO_THREAD FOR CHANNEL " + SqlEngine.quote(channel);
+        return "START REPLICA IO_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
     }
 
     @Override
     public String startSql(String channel) {
-        return "START REPLICA FOR CHANNEL " + SqlEngine.quote(channel);
+        return "START REPLICA FOR CHANNEL " + SqlLiterals.quote(channel);
     }
 }

@@ -46,7 +46,9 @@ final class MysqlClone {
     private static final String STAGES_SQL =
             "SELECT STAGE, STATE, ESTIMATE, DATA FROM performance_schema.clone_progress";
 
-    private final MysqlEngine engine;
+    private final RebuildCoordinator rebuilds;
+    private final LocalServer local;
+    private final ReplicationControl replication;
     private final MysqlSettings settings;
     private final HostPort donor;
     private final ProgressListener progress;
@@ -61,6 +63,15 @@ final class MysqlClone {
 
     /** True if an earlier attempt may have dropped the data. */
     private boolean previouslyStarted;
+
+    /** The changes to replication that a clone requires of the engine. */
+    interface ReplicationControl {
+        /** Stops replication permanently. Only for a server whose data is about to be replaced. */
+        void stopReplicationIfAny(String operation, long deadline) throws EngineException;
+
+        /** Removes the donor's sources from all channels: their settings came with the donor's data. */
+        void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException;
+    }
 
     /** The status of the server's last clone. An empty start time means that no clone was ever begun. */
     private record Status(String beginTime, String state, String error, String gtids) {
@@ -79,14 +90,21 @@ final class MysqlClone {
         }
     }
 
-    MysqlClone(MysqlEngine engine, HostPort donor, ProgressListener progress, long deadlineNanos) {
-        this.engine = engine;
-        this.settings = engine.settings();
+    MysqlClone(
+            RebuildCoordinator rebuilds,
+            ReplicationControl replication,
+            HostPort donor,
+            ProgressListener progress,
+            long deadlineNanos) {
+        this.rebuilds = rebuilds;
+        this.local = rebuilds.local();
+        this.replication = replication;
+        this.settings = local.settings();
         this.donor = donor;
         this.progress = progress;
         this.deadline = deadlineNanos;
         this.operation = "rebuilding from " + donor;
-        this.unmanagedChannels = engine.unmanagedChannels().current();
+        this.unmanagedChannels = rebuilds.unmanagedChannels().current();
     }
 
     void run() throws EngineException {
@@ -97,12 +115,12 @@ final class MysqlClone {
                     .get(0)
                     .text(0, 0);
             Status lastClone = readStatus(session);
-            RebuildMarker.Content marker = engine.marker().content();
+            RebuildMarker.Content marker = rebuilds.marker().content();
             previouslyStarted = marker != null;
             if (marker == null
                     || !marker.donor().equals(donor.toString())
                     || !lastClone.completedSince(marker.previousCloneId())) {
-                oldPid = engine.pidOf(session, statementDeadline());
+                oldPid = local.pidOf(session, statementDeadline());
                 prepare(session);
                 gtidsBeforeClone = session.run("SELECT @@global.gtid_executed", statementDeadline())
                         .get(0)
@@ -113,7 +131,7 @@ final class MysqlClone {
                 LOG.info("{}: the copy was completed before", operation);
             }
         } catch (MysqlException e) {
-            throw engine.failure(operation, e);
+            throw rebuilds.commands().failure(operation, e);
         } catch (IOException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
         }
@@ -136,21 +154,21 @@ final class MysqlClone {
                             + " configuration file, on the donor too, and run: INSTALL PLUGIN clone SONAME 'mysql_clone.so'");
         }
         session.run("SET GLOBAL offline_mode=1; SET GLOBAL super_read_only=1", statementDeadline());
-        engine.stopReplicationIfAny(operation, deadline);
+        replication.stopReplicationIfAny(operation, deadline);
         if (results.get(2).variable("rpl_semi_sync_source_enabled").equals("ON")) {
             // Its clients are gone: nobody hears that a commit was let go.
             session.run("SET GLOBAL rpl_semi_sync_source_enabled=0", statementDeadline());
         }
         ReplicationTls tls = settings.replicationTls();
         session.run(
-                "SET GLOBAL clone_valid_donor_list=" + SqlEngine.quote(donor.host() + ":" + donor.port())
-                        + ", GLOBAL clone_ssl_ca=" + SqlEngine.quote(tls.caFile() == null ? "" : tls.caFile()),
+                "SET GLOBAL clone_valid_donor_list=" + SqlLiterals.quote(donor.host() + ":" + donor.port())
+                        + ", GLOBAL clone_ssl_ca=" + SqlLiterals.quote(tls.caFile() == null ? "" : tls.caFile()),
                 statementDeadline());
     }
 
     private void writeMarker(String previousBeginTime) throws EngineException {
         try {
-            engine.marker().write(donor, previousBeginTime);
+            rebuilds.marker().write(donor, previousBeginTime);
         } catch (IOException e) {
             throw new EngineException(
                     operation + ": nothing was changed: the state directory can't be written: " + e.getMessage(), e);
@@ -160,13 +178,13 @@ final class MysqlClone {
     /** Runs the clone. The call ends when the server has all data and ends, or has ended, to restart with them. */
     private void runClone(MysqlConnection session) throws EngineException, MysqlException {
         String sslClause = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
-        String cloneSql =
-                "CLONE INSTANCE FROM " + SqlEngine.quote(settings.replication().user()) + "@"
-                        + SqlEngine.quote(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
-                        + SqlEngine.quote(settings.replication().password()) + sslClause;
+        String cloneSql = "CLONE INSTANCE FROM "
+                + SqlLiterals.quote(settings.replication().user()) + "@"
+                + SqlLiterals.quote(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
+                + SqlLiterals.quote(settings.replication().password()) + sslClause;
         LOG.warn("{}: all data of this server is dropped now", operation);
         for (UnmanagedChannels.Channel channel : unmanagedChannels) {
-            session.run("STOP REPLICA FOR CHANNEL " + SqlEngine.quote(channel.name()), deadline);
+            session.run("STOP REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), deadline);
         }
         try {
             session.run("SET GLOBAL offline_mode=1, GLOBAL super_read_only=0, GLOBAL read_only=0", statementDeadline());
@@ -215,7 +233,7 @@ final class MysqlClone {
 
     /** The clone's progress; null if the server doesn't report it, such as while it restarts. */
     private @Nullable Stage readStage() {
-        try (MysqlConnection session = engine.openSession(System.nanoTime() + PROGRESS_TIMEOUT_NANOS)) {
+        try (MysqlConnection session = local.openSession(System.nanoTime() + PROGRESS_TIMEOUT_NANOS)) {
             QueryResult stages = session.run(STAGES_SQL, System.nanoTime() + PROGRESS_TIMEOUT_NANOS)
                     .get(0);
             String name = "CLONE";
@@ -235,7 +253,7 @@ final class MysqlClone {
 
     private EngineException abort(MysqlConnection session, String reason) {
         LOG.warn("{}: {}: ending it", operation, reason);
-        try (MysqlConnection killSession = engine.openSession(statementDeadline())) {
+        try (MysqlConnection killSession = local.openSession(statementDeadline())) {
             killSession.run("KILL QUERY " + session.connectionId(), statementDeadline());
             session.await(System.nanoTime() + KILL_TIMEOUT_NANOS);
             return handleFailure(reason);
@@ -254,7 +272,7 @@ final class MysqlClone {
 
     /** Closes the server again after a failed clone. The exception says whether the data is gone. */
     private EngineException handleFailure(String reason) {
-        try (MysqlConnection session = engine.openSession(statementDeadline())) {
+        try (MysqlConnection session = local.openSession(statementDeadline())) {
             session.run("SET GLOBAL super_read_only=1", statementDeadline());
             List<QueryResult> results = session.run(STAGES_SQL + ";SELECT @@global.gtid_executed", statementDeadline());
             QueryResult stages = results.get(0);
@@ -265,9 +283,9 @@ final class MysqlClone {
             }
             if (!dropped) {
                 for (UnmanagedChannels.Channel channel : unmanagedChannels) {
-                    session.run("START REPLICA FOR CHANNEL " + SqlEngine.quote(channel.name()), statementDeadline());
+                    session.run("START REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), statementDeadline());
                 }
-                engine.marker().remove();
+                rebuilds.marker().remove();
                 return new EngineException(operation + ": " + reason + "; this server's data is as before");
             }
         } catch (MysqlException | IOException e) {
@@ -281,13 +299,13 @@ final class MysqlClone {
         progress.onProgress("RESTART", 0, -1);
         try (MysqlConnection session = awaitRestart(oldPid)) {
             Status status = readStatus(session);
-            RebuildMarker.Content marker = engine.marker().content();
+            RebuildMarker.Content marker = rebuilds.marker().content();
             if (marker == null || !status.completedSince(marker.previousCloneId())) {
                 throw new EngineException(operation + ": the server is back, and its clone is " + status.state() + " ("
                         + status.error() + "): ask for a rebuild again");
             }
             session.run("SET GLOBAL super_read_only=1; SET GLOBAL offline_mode=1", statementDeadline());
-            MysqlEngine.resetAllChannels(session, statementDeadline());
+            replication.resetAllChannels(session, statementDeadline());
             QueryResult identity = session.run("SELECT @@server_uuid, @@global.gtid_executed", statementDeadline())
                     .get(0);
             if (!identity.text(0, 0).equals(uuid)) {
@@ -299,11 +317,11 @@ final class MysqlClone {
                 throw new EngineException(operation + ": the server holds " + executed + " (must be all of the copy, "
                         + status.gtids() + "): ask for a rebuild again");
             }
-            engine.marker().remove();
-            engine.unmanagedChannels().onLostInRebuild(unmanagedChannels);
+            rebuilds.marker().remove();
+            rebuilds.unmanagedChannels().onLostInRebuild(unmanagedChannels);
             LOG.info("{}: done: it holds {}", operation, executed);
         } catch (MysqlException e) {
-            throw engine.failure(operation, e);
+            throw rebuilds.commands().failure(operation, e);
         } catch (IOException e) {
             throw new EngineException(
                     operation + ": the copy is whole, but the state directory can't be written: " + e.getMessage(), e);
@@ -324,7 +342,7 @@ final class MysqlClone {
                 MysqlConnection session = connect();
                 boolean isNewProcess = false;
                 try {
-                    isNewProcess = engine.pidOf(session, statementDeadline()) != oldPid;
+                    isNewProcess = local.pidOf(session, statementDeadline()) != oldPid;
                 } finally {
                     if (!isNewProcess) {
                         session.close();
@@ -338,7 +356,7 @@ final class MysqlClone {
                 lastError = String.valueOf(e.getMessage());
                 long now = System.nanoTime();
                 downSinceNanos = downSinceNanos == 0 ? now : downSinceNanos;
-                if (!startRequested && now - downSinceNanos >= SUPERVISOR_GRACE_NANOS && !engine.isServerRunning()) {
+                if (!startRequested && now - downSinceNanos >= SUPERVISOR_GRACE_NANOS && !local.isRunning()) {
                     startRequested = true;
                     startServer();
                 }
@@ -365,7 +383,7 @@ final class MysqlClone {
     }
 
     private MysqlConnection connect() throws MysqlException {
-        return engine.openSession(statementDeadline());
+        return local.openSession(statementDeadline());
     }
 
     private static long statementDeadline() {

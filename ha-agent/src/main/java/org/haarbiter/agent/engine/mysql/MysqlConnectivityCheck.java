@@ -145,7 +145,8 @@ final class MysqlConnectivityCheck {
         try {
             if (localIdentity != null) {
                 SqlServerIdentity remoteIdentity = SqlServerIdentity.of(
-                        session.run(SqlServerIdentity.sql(mariadb)).get(0));
+                        session.run(SqlServerIdentity.sql(mariadb ? SqlDialect.MARIADB : SqlDialect.MYSQL))
+                                .get(0));
                 if (remoteIdentity.location().equals(localIdentity.location())) {
                     return ConnectivityFailure.unreachable(
                             server + " leads to the replica itself: 'address' must be one that others reach");

@@ -32,19 +32,19 @@ final class MysqlDelay {
      *
      * @param status the replication state a moment ago
      */
-    static void remove(SqlEngine engine, ReplicaStatus status, long deadline) throws EngineException {
+    static void remove(CommandRunner commands, ReplicaStatus status, long deadline) throws EngineException {
         String operation = "taking off the replica's delay";
-        long seconds = delaySeconds(engine.run(operation, DELAY_SQL, deadline).get(0));
+        long seconds = delaySeconds(commands.run(operation, DELAY_SQL, deadline).get(0));
         if (seconds <= 0) {
             return;
         }
         LOG.warn("{} of {} s", operation, seconds);
         if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
-            engine.run(operation, REMOVE_DELAY_SQL, deadline);
+            commands.run(operation, REMOVE_DELAY_SQL, deadline);
             return;
         }
         String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
-        engine.run(
+        commands.run(
                 operation,
                 startApplierSql + DUMMY_SOURCE_SQL + REMOVE_DELAY_SQL + ";STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL,
                 deadline);

@@ -158,7 +158,7 @@ final class MysqlEligibilityChecks {
             throws MysqlException {
         List<QueryResult> results = session.run(SCHEDULER_SQL + ";" + Privileges.sql(user), deadline);
         Privileges privileges = new Privileges(results.get(1));
-        privileges.check(PROMOTION_PRIVILEGES, MysqlEngine.PRIVILEGES, found);
+        privileges.check(PROMOTION_PRIVILEGES, SqlDialect.MYSQL.agentPrivileges(), found);
         String grant = privileges.grantSql(List.of("EVENT", "SET_ANY_DEFINER"));
         if (!results.get(0).variable("event_scheduler").equals("DISABLED") && !grant.isEmpty()) {
             found.addProblem(Problem.info(

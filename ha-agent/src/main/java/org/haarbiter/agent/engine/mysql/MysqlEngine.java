@@ -2,11 +2,9 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.io.IOException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
@@ -15,8 +13,6 @@ import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
@@ -27,9 +23,6 @@ import org.slf4j.LoggerFactory;
 /** The engine for MySQL 8.4 and newer, with GTIDs. The server must be configured to start fenced. */
 public final class MysqlEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlEngine.class);
-
-    private static final EngineCapabilities CAPABILITIES =
-            new EngineCapabilities("mysql", PositionKind.MYSQL_GTID, true);
 
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 100_000_000;
@@ -66,20 +59,6 @@ public final class MysqlEngine extends SqlEngine {
 
     private static final long MIN_RETRIES = 1_000;
 
-    /** The query for clients' sessions, for {@link BlockedWriteResolver}. */
-    static final String SESSIONS_SQL =
-            "SELECT PROCESSLIST_ID AS ID, PROCESSLIST_USER AS USER, PROCESSLIST_COMMAND AS COMMAND,"
-                    + " PROCESSLIST_TIME AS TIME, CONNECTION_TYPE<>'Socket' AS REMOTE FROM performance_schema.threads"
-                    + " WHERE CONNECTION_TYPE IS NOT NULL AND PROCESSLIST_ID IS NOT NULL";
-
-    /** The query for waiting statements and the lock's holder, for {@link GlobalLockDetector}. */
-    static final String GLOBAL_LOCK_SQL =
-            "SELECT (SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_STATE IN"
-                    + " ('Waiting for global read lock', 'Waiting for commit lock')) AS WAITING,"
-                    + " (SELECT MIN(T.PROCESSLIST_ID) FROM performance_schema.metadata_locks L JOIN performance_schema.threads T"
-                    + " ON T.THREAD_ID=L.OWNER_THREAD_ID WHERE L.OBJECT_TYPE IN ('GLOBAL', 'COMMIT') AND L.LOCK_TYPE='SHARED'"
-                    + " AND L.LOCK_STATUS='GRANTED') AS HOLDER";
-
     private static final String RETRY_SETTINGS_SQL = "SELECT CONNECTION_RETRY_INTERVAL, CONNECTION_RETRY_COUNT FROM"
             + " performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''";
     private static final String ALLOW_READS = "SET GLOBAL offline_mode=0";
@@ -94,15 +73,6 @@ public final class MysqlEngine extends SqlEngine {
     private static final int STOP_APPLIER_FIRST = 3081;
     private static final int STOP_REPLICA_FIRST = 3021;
 
-    static final List<String> PRIVILEGES = List.of(
-            "CONNECTION_ADMIN",
-            "SYSTEM_VARIABLES_ADMIN",
-            "REPLICATION_SLAVE_ADMIN",
-            "REPLICATION CLIENT",
-            "SERVICE_CONNECTION_ADMIN",
-            "SYSTEM_USER",
-            "RELOAD");
-
     /** True if, at each start, the server asks its source anew for the changes that it hasn't applied. */
     private volatile boolean relayLogRecovery;
 
@@ -110,22 +80,17 @@ public final class MysqlEngine extends SqlEngine {
 
     /** Starts watching; the server may come later. */
     public MysqlEngine(MysqlSettings settings) {
-        super(settings);
+        super(settings, SqlDialect.MYSQL, new MysqlChannels());
     }
 
     @Override
-    public EngineCapabilities capabilities() {
-        return CAPABILITIES;
-    }
-
-    @Override
-    String probeSql() {
+    public String probeSql() {
         return "SELECT @@server_uuid, @@version, @@global.read_only, @@global.offline_mode, @@global.gtid_executed,"
                 + " @@global.gtid_purged";
     }
 
     @Override
-    ProbeResult parseProbe(QueryResult rows) {
+    public ProbeResult parseProbe(QueryResult rows) {
         boolean writable = rows.text(0, 2).equals("0") && rows.text(0, 3).equals("0");
         return new ProbeResult(
                 rows.text(0, 0),
@@ -136,7 +101,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    String replicationSql() {
+    public String replicationSql() {
         return "SELECT c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.COUNT_RECEIVED_HEARTBEATS,"
                 + " s.LAST_HEARTBEAT_TIMESTAMP, s.RECEIVED_TRANSACTION_SET, s.LAST_ERROR_NUMBER, s.LAST_ERROR_MESSAGE,"
                 + " a.SERVICE_STATE AS APPLIER,"
@@ -164,7 +129,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
+    public ReplicaStatus parseReplication(List<QueryResult> results, Position applied) {
         QueryResult channel = results.get(0);
         QueryResult settings = results.get(1);
         QueryResult counters = results.get(2);
@@ -218,23 +183,25 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void onAttach(ServerProcess server, long deadline) throws MysqlException {
+    public void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
         List<QueryResult> results =
-                runStatusQuery(server, SemiSyncPlugins.SQL + ";SELECT @@global.relay_log_recovery", deadline);
+                connection.run(server, SemiSyncPlugins.SQL + ";SELECT @@global.relay_log_recovery", deadline);
         plugins = SemiSyncPlugins.of(results.get(0));
         relayLogRecovery = results.get(1).text(0, 0).equals("1");
     }
 
     @Override
-    boolean dropsRelayLogOnRestart() {
+    public boolean dropsRelayLogOnRestart() {
         return relayLogRecovery;
     }
 
     /** Checks the semi-synchronous plugins again: somebody may load one while the server runs. */
     @Override
-    void refreshMetadata(ServerProcess server, long deadline) throws MysqlException {
+    public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
         plugins = SemiSyncPlugins.of(
-                runCheckQuery(server, SemiSyncPlugins.SQL, deadline).get(0));
+                connection.run(server, SemiSyncPlugins.SQL, deadline).get(0));
     }
 
     /**
@@ -243,7 +210,7 @@ public final class MysqlEngine extends SqlEngine {
      * instead of 2. A replica of a just promoted server is the first to use that account, and the first write waits for it.
      */
     @Override
-    void warmLoginCache(long deadlineNanos) {
+    public void warmLoginCache(long deadlineNanos) {
         String user = settings().replication().user();
         try (MysqlConnection session = MysqlConnection.connect(
                 settings().socket(), user, settings().replication().password())) {
@@ -259,70 +226,9 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    String grantSql() {
-        String account = quote(settings().agent().user()) + "@'localhost'";
-        return "GRANT " + String.join(", ", PRIVILEGES) + ", CLONE_ADMIN ON *.* TO " + account
-                + "; GRANT SELECT ON performance_schema.* TO " + account
-                + "; GRANT SELECT ON mysql.* TO " + account;
-    }
-
-    @Override
-    List<Problem> checkDurability(MysqlConnection session, long deadline) throws MysqlException {
-        List<QueryResult> results = session.run(
-                "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('enforce_gtid_consistency',"
-                        + "'sync_binlog','innodb_flush_log_at_trx_commit','relay_log_recovery',"
-                        + "'sync_relay_log','skip_replica_start','rpl_semi_sync_source_wait_point');"
-                        + "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE"
-                        + " VARIABLE_NAME IN ('super_read_only','read_only','offline_mode','skip_replica_start');"
-                        + "SELECT VARIABLE_NAME, VARIABLE_SOURCE FROM performance_schema.variables_info WHERE"
-                        + " VARIABLE_NAME IN ('super_read_only','offline_mode')",
-                deadline);
-        List<Problem> problems = new ArrayList<>();
-        QueryResult variables = results.get(0);
-        checkVariable(problems, variables, "sync_binlog", "1", "A host crash loses acknowledged writes.");
-        checkVariable(
-                problems, variables, "innodb_flush_log_at_trx_commit", "1", "A host crash loses acknowledged writes.");
-        checkVariable(
-                problems,
-                variables,
-                "relay_log_recovery",
-                "OFF",
-                "A restart discards transactions that were acknowledged but not yet applied.");
-        checkVariable(
-                problems,
-                variables,
-                "sync_relay_log",
-                "1",
-                "A host crash loses transactions that this replica acknowledged.");
-        checkVariable(
-                problems,
-                variables,
-                "skip_replica_start",
-                "ON",
-                "The server would replicate from an old source after a restart.");
-        QueryResult persisted = results.get(1);
-        for (int i = 0; i < persisted.size(); i++) {
-            if (persisted.text(i, 1).equals("OFF")) {
-                problems.add(Problem.warning(
-                        ProblemCode.STARTS_WRITABLE,
-                        persisted.text(i, 0)
-                                + " is persisted as OFF, which overrides the configuration file. The server would not start fenced.",
-                        "Run: RESET PERSIST " + persisted.text(i, 0)));
-            }
-        }
-        QueryResult sources = results.get(2);
-        for (int i = 0; i < sources.size(); i++) {
-            if (sources.text(i, 1).equals("COMPILED")) {
-                problems.add(startsWritable(sources.text(i, 0)));
-            }
-        }
-        return problems;
-    }
-
-    @Override
-    void checkDynamicSettings(CheckRunner checks) throws MysqlException {
+    public void checkDynamicSettings(CheckRunner checks) throws MysqlException {
         checks.runBlocking("semi-sync plugins", (session, deadline, found) -> plugins.check(found));
-        MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), hasSource());
+        MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), observer.hasSource());
         checks.runAdvisory(
                 "events",
                 (session, deadline, found) ->
@@ -330,20 +236,15 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void checkStaticSettings(CheckRunner checks) throws MysqlException {
+    public void checkStaticSettings(CheckRunner checks) throws MysqlException {
         MysqlEligibilityChecks.checkStaticSettings(checks, settings().agent().user());
-    }
-
-    @Override
-    String startApplierSql() {
-        return "START REPLICA";
     }
 
     // Commands.
 
     @Override
     public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
-        ServerProcess target = fenceTarget();
+        ServerProcess target = fences.fenceTarget();
         if (target == null) {
             return;
         }
@@ -352,10 +253,10 @@ public final class MysqlEngine extends SqlEngine {
         // up.
         // A clone refuses a read-only server, at its end too, and a server that is cloned has no clients' data to
         // write.
-        boolean readOnly =
-                isRebuilding() || attempt("refusing writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
+        boolean readOnly = rebuilds.isRebuilding()
+                || fences.attempt("refusing writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
         ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
-        boolean disconnected = attemptWithRetries(
+        boolean disconnected = fences.attemptWithRetries(
                 "cutting the clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS, gracePeriod);
         if (disconnected || target.pollExit() != null) {
             if (!readOnly) {
@@ -363,7 +264,7 @@ public final class MysqlEngine extends SqlEngine {
             }
             return;
         }
-        killUnlessFenced(
+        fences.killUnlessFenced(
                 target, "it didn't refuse its clients within " + (System.nanoTime() - start) / 1_000_000 + " ms");
     }
 
@@ -379,24 +280,24 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
-        requireDataAllowingLogReset("cutting replication's input");
+        rebuilds.requireDataAllowingLogReset("cutting replication's input");
         long deadline = System.nanoTime() + timeout.toNanos();
-        ServerProcess server = server();
+        ServerProcess server = local.process();
         Observation observation;
         try {
             // Read-only: a commit that waits for acknowledgements isn't part of the position, and may become so.
-            observation = toObservation(
-                    server, stopReceiver(STOP_RECEIVER + ";" + READ_ONLY + ";" + fullProbeSql(), deadline), 2);
+            observation = observer.toObservation(
+                    server, stopReceiver(STOP_RECEIVER + ";" + READ_ONLY + ";" + observer.fullProbeSql(), deadline), 2);
         } catch (MysqlException e) {
             if (isNotReplicaError(e)) {
                 setReadOnly("making its position final", deadline);
                 return null;
             }
             killIfCommitsStuck(e);
-            throw failure("cutting replication's input", e);
+            throw commands.failure("cutting replication's input", e);
         }
         scheduleChannelRestart();
-        ReplicaStatus status = lastReplication();
+        ReplicaStatus status = observer.lastReplication();
         if (status != null && status.source() != null && !status.applierRunning() && status.applierErrno() == 0) {
             startApplier(deadline);
             return null;
@@ -416,7 +317,7 @@ public final class MysqlEngine extends SqlEngine {
         ResumableQuery query = new ResumableQuery(sql);
         do {
             try {
-                return tryRun(query, Math.min(readerDeadline, System.nanoTime() + QUERY_WAIT_NANOS));
+                return commands.tryRun(query, Math.min(readerDeadline, System.nanoTime() + QUERY_WAIT_NANOS));
             } catch (MysqlException e) {
                 if (e.kind() != MysqlException.Kind.NO_ANSWER) {
                     throw e;
@@ -424,23 +325,23 @@ public final class MysqlEngine extends SqlEngine {
             }
             abortConnectionAttempt();
         } while (System.nanoTime() - readerDeadline < 0);
-        attempt(
+        fences.attempt(
                 "cutting readers, of whom one may hold up replication",
                 false,
-                server(),
+                local.process(),
                 "SET GLOBAL offline_mode=1",
                 System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
         // The offline mode spares administrative accounts, such as a backup's.
-        return tryRunEvictingReaders(query, deadline);
+        return evictor.tryRunEvictingReaders(query, deadline);
     }
 
     /** Resets the receiver thread's connection while it is being opened. The thread would ignore a stop for up to {@code replica_net_timeout}. */
     private void abortConnectionAttempt() throws EngineException {
-        ReplicaStatus status = lastReplication();
+        ReplicaStatus status = observer.lastReplication();
         HostPort source =
                 status == null || status.receiver() != ReplicaStatus.ReceiverState.TRYING ? null : status.source();
         if (source != null) {
-            resetOutgoing(source.port(), server());
+            local.resetOutgoing(source.port(), local.process());
         }
     }
 
@@ -450,10 +351,10 @@ public final class MysqlEngine extends SqlEngine {
 
     private void startApplier(long deadline) throws EngineException {
         try {
-            tryRun(START_APPLIER, deadline);
+            commands.tryRun(START_APPLIER, deadline);
         } catch (MysqlException e) {
             if (!isNotReplicaError(e)) {
-                throw failure("applying what was received", e);
+                throw commands.failure("applying what was received", e);
             }
         }
     }
@@ -464,8 +365,8 @@ public final class MysqlEngine extends SqlEngine {
         if (request.requiredAcks() > 0 && !plugins.sourceLoaded()) {
             throw pluginMissing("opening writes with acknowledgements");
         }
-        ReplicaStatus status = lastReplication();
-        if (!hasEnoughSyncReplicas(status, request) || !hasApplied(request.targetPosition())) {
+        ReplicaStatus status = observer.lastReplication();
+        if (!hasEnoughSyncReplicas(status, request) || !observer.hasApplied(request.targetPosition())) {
             startLogAndAwaitApplied(
                     hasEnoughSyncReplicas(status, request) || hasWaitingCommits(status, deadline)
                             ? NO_OP
@@ -476,14 +377,14 @@ public final class MysqlEngine extends SqlEngine {
         if (request.requiredAcks() == 0
                 && plugins.sourceLoaded()
                 && (status == null || status.semiSync().sourceEnabled())) {
-            runExpectingStall("requiring no acknowledgement", DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall("requiring no acknowledgement", DISABLE_SEMI_SYNC, deadline);
         }
-        requireLease(request, leaseValid, deadline);
+        fences.requireLease(request, leaseValid, deadline);
         // Acknowledgements after catching up: its own applier would wait for some that never come. Before opening: no
         // commit may go through without. One statement sets its variables in their order, and none after one that
         // fails. A drained source has nothing more to send: clients needn't wait until the input is cut, 5 to 25 ms. It
         // goes with the opening, so that the agent's death leaves nobody open who acknowledges to another.
-        run(
+        commands.run(
                 "opening writes",
                 (request.requiredAcks() > 0 ? requiredAcksSql(request.requiredAcks()) + ", " : "SET ")
                         + "GLOBAL super_read_only=0, GLOBAL read_only=0, GLOBAL offline_mode=0"
@@ -497,7 +398,7 @@ public final class MysqlEngine extends SqlEngine {
      */
     private boolean hasWaitingCommits(@Nullable ReplicaStatus status, long deadline) throws EngineException {
         return (status == null || status.source() == null)
-                && queryReplication("looking for commits that wait", deadline)
+                && observer.queryReplication("looking for commits that wait", deadline)
                                 .semiSync()
                                 .waitingCommits()
                         > 0;
@@ -509,7 +410,7 @@ public final class MysqlEngine extends SqlEngine {
      */
     private void startLogAndAwaitApplied(String startLogSql, String target, long deadline) throws EngineException {
         if (target.isEmpty()) {
-            run("starting a binary log", startLogSql, deadline);
+            commands.run("starting a binary log", startLogSql, deadline);
             return;
         }
         String operation = "applying everything up to " + target;
@@ -520,11 +421,11 @@ public final class MysqlEngine extends SqlEngine {
         while (true) {
             long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
             long stepMillis = Math.max(1, Math.min(WAIT_STEP_MILLIS, remainingMillis));
-            List<QueryResult> results = run(
+            List<QueryResult> results = commands.run(
                     operation,
                     (polled ? NO_OP : startLogSql)
-                            + ";SELECT GTID_SUBTRACT(" + quote(target) + ", @@global.gtid_executed);"
-                            + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + quote(target) + ", "
+                            + ";SELECT GTID_SUBTRACT(" + SqlLiterals.quote(target) + ", @@global.gtid_executed);"
+                            + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + SqlLiterals.quote(target) + ", "
                             + String.format(Locale.ROOT, "%.3f", stepMillis / 1000.0) + ")",
                     deadline + WAIT_STEP_MILLIS * 1_000_000);
             missing = polled ? missing : results.get(1).text(0, 0);
@@ -535,27 +436,27 @@ public final class MysqlEngine extends SqlEngine {
                         (System.nanoTime() - startNanos) / 1_000_000);
                 return;
             }
-            ReplicaStatus status = queryReplication(operation, deadline + WAIT_STEP_MILLIS * 1_000_000);
+            ReplicaStatus status = observer.queryReplication(operation, deadline + WAIT_STEP_MILLIS * 1_000_000);
             if (status.applierErrno() != 0) {
                 throw new EngineException(operation + ": error " + status.applierErrno() + ": "
                         + ApplierErrorTracker.summarize(status.applierError()));
             }
             if (!polled && status.semiSync().sourceEnabled()) {
                 // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
-                runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
+                commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
             }
             if (!polled && status.source() != null) {
                 if (!status.applierRunning()) {
                     startApplier(deadline);
                 }
-                MysqlDelay.remove(this, status, deadline);
+                MysqlDelay.remove(commands, status, deadline);
             }
             polled = true;
             if (System.nanoTime() - deadline >= 0) {
                 throw new EngineException(operation + ": not reached in time");
             }
             if (stallDetector.isStalled(results.get(1).text(0, 0), System.nanoTime())) {
-                disconnectReaders(deadline);
+                evictor.disconnectReaders(deadline);
             }
         }
     }
@@ -577,27 +478,27 @@ public final class MysqlEngine extends SqlEngine {
             if (!plugins.sourceLoaded()) {
                 throw pluginMissing(operation);
             }
-            run(operation, requiredAcksSql(requiredAcks), deadline);
+            commands.run(operation, requiredAcksSql(requiredAcks), deadline);
         } else if (plugins.sourceLoaded()) {
-            runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
         }
-        onRequiredAcksSet();
+        stallResolver.onRequiredAcksSet();
     }
 
     @Override
     public void finishPromotion(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "forgetting the old source";
-        ReplicaStatus status = queryReplication(operation, deadline);
+        ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
             stopReplication(operation, deadline);
-            run(operation, RESET_REPLICA, deadline);
+            commands.run(operation, RESET_REPLICA, deadline);
         }
         if (plugins.replicaLoaded() && status.semiSync().replicaEnabled()) {
-            run(operation, "SET GLOBAL rpl_semi_sync_replica_enabled=0", deadline);
+            commands.run(operation, "SET GLOBAL rpl_semi_sync_replica_enabled=0", deadline);
         }
         scheduleChannelRestart();
-        EventScheduler.enable(this, deadline);
+        EventScheduler.enable(commands, settings().manageEvents(), deadline);
     }
 
     /**
@@ -607,15 +508,15 @@ public final class MysqlEngine extends SqlEngine {
      */
     private void stopReplication(String operation, long deadline) throws EngineException {
         try {
-            tryRunSlow(STOP_REPLICA, Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS));
+            commands.tryRunSlow(STOP_REPLICA, Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS));
             return;
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.NO_ANSWER) {
-                throw failure(operation, e);
+                throw commands.failure(operation, e);
             }
         }
-        ServerProcess server = server();
-        List<QueryResult> workers = queryOrNull(
+        ServerProcess server = local.process();
+        List<QueryResult> workers = fences.queryOrNull(
                 "looking for the applier's threads",
                 server,
                 "SELECT t.PROCESSLIST_ID FROM performance_schema.replication_applier_status_by_worker w"
@@ -625,7 +526,7 @@ public final class MysqlEngine extends SqlEngine {
         if (workers != null) {
             for (int i = 0; i < workers.get(0).size(); i++) {
                 String kill = "KILL " + workers.get(0).text(i, 0);
-                killed += queryOrNull(
+                killed += fences.queryOrNull(
                                         "ending a thread of the applier",
                                         server,
                                         kill,
@@ -637,15 +538,15 @@ public final class MysqlEngine extends SqlEngine {
         }
         LOG.warn("the applier held half a transaction of the old source; {} of its threads killed", killed);
         try {
-            tryRunSlow(STOP_REPLICA, deadline);
+            commands.tryRunSlow(STOP_REPLICA, deadline);
         } catch (MysqlException e) {
             throw killed > 0
-                    ? failure(operation, e)
+                    ? commands.failure(operation, e)
                     : new EngineException(
                             operation
                                     + ": the applier waits a minute for the rest of a transaction that its source began to"
                                     + " send before it died, and keeps its rows locked: the agent's account needs: "
-                                    + grantSql(),
+                                    + local.grantSql(),
                             e);
         }
     }
@@ -658,11 +559,11 @@ public final class MysqlEngine extends SqlEngine {
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "following " + request.source();
-        requireCompleteData(operation);
+        rebuilds.requireCompleteData(operation);
         if (request.sendsAcks() && !plugins.replicaLoaded()) {
             throw pluginMissing(operation + " with acknowledgements");
         }
-        awaitPendingStatement(operation, deadline);
+        evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
         String semiSyncSql = plugins.replicaLoaded() && status.semiSync().replicaEnabled() != request.sendsAcks()
                 ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
@@ -673,7 +574,7 @@ public final class MysqlEngine extends SqlEngine {
             try {
                 stopReceiver(STOP_RECEIVER, deadline);
             } catch (MysqlException e) {
-                throw failure(operation, e);
+                throw commands.failure(operation, e);
             }
         }
         if (configured) {
@@ -682,7 +583,7 @@ public final class MysqlEngine extends SqlEngine {
                             ? START_REPLICA + ";"
                             : ""
                     : semiSyncSql + STOP_RECEIVER + ";" + START_REPLICA + ";";
-            run(operation, startSql + ALLOW_READS, deadline);
+            commands.run(operation, startSql + ALLOW_READS, deadline);
         } else {
             repoint(request.source(), status, semiSyncSql, operation, deadline);
         }
@@ -691,13 +592,14 @@ public final class MysqlEngine extends SqlEngine {
         }
         if (status.semiSync().sourceEnabled()) {
             // Last: it takes a second. Nobody waits any more for whom it would be a false yes: read-only is on.
-            runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
         }
     }
 
     /** True if the channel retries its source every second. A channel that an operator set up mostly doesn't. */
     private boolean retriesEverySecond(String operation, long deadline) throws EngineException {
-        QueryResult channel = run(operation, RETRY_SETTINGS_SQL, deadline).get(0);
+        QueryResult channel =
+                commands.run(operation, RETRY_SETTINGS_SQL, deadline).get(0);
         return !channel.isEmpty()
                 && channel.number(0, "CONNECTION_RETRY_INTERVAL", 0) == 1
                 && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES;
@@ -718,8 +620,8 @@ public final class MysqlEngine extends SqlEngine {
             throw new EngineException(
                     operation + errant + ": " + unapplied + unappliedMessage(status, "STOP REPLICA; RESET REPLICA"));
         }
-        QueryResult purged =
-                run(operation + errant, "SELECT @@global.gtid_purged", deadline).get(0);
+        QueryResult purged = commands.run(operation + errant, "SELECT @@global.gtid_purged", deadline)
+                .get(0);
         MysqlGtidSet retained = errant.minus(PositionKind.MYSQL_GTID.parse(purged.text(0, 0)));
         if (!retained.equals(errant)) {
             throw new EngineException(operation + errant + ": " + errant.minus(retained)
@@ -729,59 +631,48 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    boolean usesClientCertificate(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
-            throws MysqlException {
-        QueryResult channel = connection
-                .run(
-                        server,
-                        "SELECT SSL_CERTIFICATE FROM performance_schema.replication_connection_configuration WHERE"
-                                + " CHANNEL_NAME=''",
-                        deadline)
-                .get(0);
-        return !channel.isEmpty() && !channel.text(0, 0).isEmpty();
-    }
-
-    @Override
     void replaceData(HostPort donor, ProgressListener progress, long deadline) throws EngineException {
-        new MysqlClone(this, donor, progress, deadline).run();
+        new MysqlClone(rebuilds, new CloneReplicationControl(), donor, progress, deadline).run();
     }
 
-    /** Stops following for good. Only for a server whose data is about to be replaced. */
-    void stopReplicationIfAny(String operation, long deadline) throws EngineException {
-        try {
-            stopReplication(operation, deadline);
-        } catch (EngineException e) {
-            if (!(e.getCause() instanceof MysqlException cause) || !isNotReplicaError(cause)) {
-                throw e;
+    private final class CloneReplicationControl implements MysqlClone.ReplicationControl {
+        @Override
+        public void stopReplicationIfAny(String operation, long deadline) throws EngineException {
+            try {
+                stopReplication(operation, deadline);
+            } catch (EngineException e) {
+                if (!(e.getCause() instanceof MysqlException cause) || !isNotReplicaError(cause)) {
+                    throw e;
+                }
             }
         }
-    }
 
-    /** Forgets the donor's sources on all channels: their settings came with the donor's data. */
-    static void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException {
-        MysqlChannels dialect = new MysqlChannels();
-        for (UnmanagedChannels.Channel channel :
-                dialect.parseChannels(session.run(dialect.listSql(), deadline).get(0))) {
-            String name = quote(channel.name());
-            session.run("STOP REPLICA FOR CHANNEL " + name + "; RESET REPLICA ALL FOR CHANNEL " + name, deadline);
-        }
-        try {
-            session.run(STOP_REPLICA, deadline);
-        } catch (MysqlException e) {
-            if (!isNotReplicaError(e)) {
-                throw e;
+        @Override
+        public void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException {
+            MysqlChannels dialect = new MysqlChannels();
+            for (UnmanagedChannels.Channel channel : dialect.parseChannels(
+                    session.run(dialect.listSql(), deadline).get(0))) {
+                String name = SqlLiterals.quote(channel.name());
+                session.run("STOP REPLICA FOR CHANNEL " + name + "; RESET REPLICA ALL FOR CHANNEL " + name, deadline);
             }
+            try {
+                session.run(STOP_REPLICA, deadline);
+            } catch (MysqlException e) {
+                if (!isNotReplicaError(e)) {
+                    throw e;
+                }
+            }
+            session.run(RESET_REPLICA, deadline);
         }
-        session.run(RESET_REPLICA, deadline);
     }
 
     /** Makes the server refuse writes, then probes its replication. */
     private ReplicaStatus setReadOnly(String operation, long deadline) throws EngineException {
         try {
-            return updateReplication(tryRun(READ_ONLY + ";" + fullProbeSql(), deadline), 1);
+            return observer.updateReplication(commands.tryRun(READ_ONLY + ";" + observer.fullProbeSql(), deadline), 1);
         } catch (MysqlException e) {
             killIfCommitsStuck(e);
-            throw failure(operation + ": refusing writes", e);
+            throw commands.failure(operation + ": refusing writes", e);
         }
     }
 
@@ -790,20 +681,20 @@ public final class MysqlEngine extends SqlEngine {
      * be a client's long statement.
      */
     private void killIfCommitsStuck(MysqlException e) throws EngineException {
-        ServerProcess server = server();
-        ReplicaStatus status = lastReplication();
-        if (e.code() != LOCK_WAIT_TIMEOUT
+        ServerProcess server = local.process();
+        ReplicaStatus status = observer.lastReplication();
+        if (e.code() != MysqlException.LOCK_WAIT_TIMEOUT
                 || status == null
                 || !status.semiSync().sourceEnabled()) {
             return;
         }
-        List<QueryResult> offlineMode = queryOrNull(
+        List<QueryResult> offlineMode = fences.queryOrNull(
                 "looking whether clients are cut",
                 server,
                 "SELECT @@global.offline_mode",
                 System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
         if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
-            kill(
+            local.kill(
                     server,
                     "its clients are gone and commits that nobody will acknowledge keep it from being read-only; it must"
                             + " start anew");
@@ -813,16 +704,17 @@ public final class MysqlEngine extends SqlEngine {
     private void repoint(HostPort source, ReplicaStatus status, String semiSyncSql, String operation, long deadline)
             throws EngineException {
         // The account, too: with that of the settings the agents have tried beforehand whether they can log in there.
-        String changeSourceSql = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + quote(source.host()) + ", SOURCE_PORT="
-                + source.port() + ", SOURCE_USER="
-                + quote(settings().replication().user()) + ", SOURCE_PASSWORD="
-                + quote(settings().replication().password()) + ", " + RETRY_OPTIONS
-                + settings().replicationTls().sourceOptions("SOURCE");
+        String changeSourceSql =
+                "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host()) + ", SOURCE_PORT="
+                        + source.port() + ", SOURCE_USER="
+                        + SqlLiterals.quote(settings().replication().user()) + ", SOURCE_PASSWORD="
+                        + SqlLiterals.quote(settings().replication().password()) + ", " + RETRY_OPTIONS
+                        + settings().replicationTls().sourceOptions("SOURCE");
         if (status.source() != null) {
             // While the applier runs, the relay log with what isn't applied yet survives the change.
             String startApplierSql = status.applierRunning() ? "" : START_APPLIER + ";";
             try {
-                tryRunEvictingReaders(
+                evictor.tryRunEvictingReaders(
                         new ResumableQuery(STOP_RECEIVER + ";" + startApplierSql + semiSyncSql + changeSourceSql
                                 + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS),
                         deadline);
@@ -831,13 +723,13 @@ public final class MysqlEngine extends SqlEngine {
                 boolean needsFullStop =
                         e.code() == STOP_APPLIER_FIRST || e.code() == STOP_REPLICA_FIRST || isNotReplicaError(e);
                 if (e.kind() != MysqlException.Kind.REFUSED || !needsFullStop) {
-                    throw failure(operation, e);
+                    throw commands.failure(operation, e);
                 }
                 LOG.warn("{}: {}: stopping the applier as well", operation, e.getMessage());
             }
         }
         stopReplication(operation, deadline);
-        run(
+        commands.run(
                 operation,
                 semiSyncSql + changeSourceSql + settings().replicationTls().newChannelOptions("SOURCE")
                         + ", SOURCE_AUTO_POSITION=1, REQUIRE_ROW_FORMAT=1, GTID_ONLY=1, GET_SOURCE_PUBLIC_KEY=1"

@@ -16,6 +16,12 @@ final class MysqlException extends Exception {
     /** The error codes for a refused account: access denied, an expired password, or a locked account. */
     static final Set<Integer> ACCOUNT_ERRORS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
 
+    static final int LOCK_WAIT_TIMEOUT = 1205;
+    static final int MISSING_PRIVILEGE = 1227;
+
+    private static final int TOO_MANY_CONNECTIONS = 1040;
+    private static final int TOO_MANY_USER_CONNECTIONS = 1203;
+
     /** The three kinds of failure, each of which means something else about the server. */
     enum Kind {
         /** The server answered with an error. */
@@ -63,5 +69,16 @@ final class MysqlException extends Exception {
     /** The server's error number; 0 where it said none. */
     int code() {
         return code;
+    }
+
+    /** True if the server rejected the login because of a connection limit. */
+    boolean isTooManyConnections() {
+        return code == TOO_MANY_CONNECTIONS || code == TOO_MANY_USER_CONNECTIONS;
+    }
+
+    /** Describes an {@link #isTooManyConnections} error, with its remedy. */
+    String connectionLimitMessage() {
+        return "it turns new connections away, the agent's too (" + getMessage() + "): raise "
+                + (code == TOO_MANY_CONNECTIONS ? "max_connections" : "max_user_connections");
     }
 }

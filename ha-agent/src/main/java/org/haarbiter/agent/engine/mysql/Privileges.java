@@ -19,7 +19,7 @@ final class Privileges {
 
     static String sql(String user) {
         return "SELECT GRANTEE, PRIVILEGE_TYPE, CURRENT_ROLE() FROM information_schema.USER_PRIVILEGES WHERE LEFT(GRANTEE, "
-                + (user.length() + 3) + ")=" + SqlEngine.quote("'" + user + "'@");
+                + (user.length() + 3) + ")=" + SqlLiterals.quote("'" + user + "'@");
     }
 
     Privileges(QueryResult rows) {

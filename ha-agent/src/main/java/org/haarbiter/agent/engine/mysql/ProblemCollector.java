@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
 
 /** The problems and promotion blockers found in one check of a server. */
 final class ProblemCollector {
@@ -97,5 +98,12 @@ final class ProblemCollector {
 
     static String abbreviate(String value) {
         return value.length() <= MAX_VALUE_LENGTH ? value : value.substring(0, MAX_VALUE_LENGTH) + "...";
+    }
+
+    /** Adds the problem to the list unless it is null. */
+    static void addIfAny(List<Problem> problems, @Nullable Problem problem) {
+        if (problem != null) {
+            problems.add(problem);
+        }
     }
 }

@@ -30,7 +30,7 @@ final class ReplicaConnectionReader {
     private static final String MARIADB_DUMP_THREADS =
             "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND='Binlog Dump'";
 
-    private final boolean mariadb;
+    private final SqlDialect dialect;
 
     /** For MariaDB: the hosts of the binlog consumers that have not registered as replicas. */
     private final List<String> unregistered = new ArrayList<>();
@@ -42,8 +42,8 @@ final class ReplicaConnectionReader {
     private long intervalNanos;
     private long dueNanos;
 
-    ReplicaConnectionReader(boolean mariadb) {
-        this.mariadb = mariadb;
+    ReplicaConnectionReader(SqlDialect dialect) {
+        this.dialect = dialect;
     }
 
     private static String userVariable(String names) {
@@ -77,7 +77,7 @@ final class ReplicaConnectionReader {
             return;
         }
         try {
-            last = mariadb
+            last = dialect == SqlDialect.MARIADB
                     ? readMariadb(connection, server, deadline)
                     : ofMysqlThreads(connection.run(server, MYSQL_SQL, deadline).get(0), clients);
             lastError = null;

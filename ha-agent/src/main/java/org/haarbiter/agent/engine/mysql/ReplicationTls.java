@@ -43,7 +43,7 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
     String sourceOptions(String prefix) {
         return mode == Mode.VERIFIED
                 ? ", " + prefix + "_SSL=1, " + prefix + "_SSL_VERIFY_SERVER_CERT=1, " + prefix + "_SSL_CA="
-                        + SqlEngine.quote(String.valueOf(caFile))
+                        + SqlLiterals.quote(String.valueOf(caFile))
                 : "";
     }
 

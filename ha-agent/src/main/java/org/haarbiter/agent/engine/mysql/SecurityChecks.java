@@ -83,15 +83,15 @@ final class SecurityChecks {
         }
     }
 
-    private static HostPort source(QueryResult channel, boolean mariadb) {
-        return new HostPort(channel.text(0, mariadb ? "Master_Host" : "host"), (int)
-                channel.number(0, mariadb ? "Master_Port" : "port", 3_306));
+    private static HostPort source(QueryResult channel, SqlDialect dialect) {
+        return new HostPort(channel.text(0, dialect == SqlDialect.MARIADB ? "Master_Host" : "host"), (int)
+                channel.number(0, dialect == SqlDialect.MARIADB ? "Master_Port" : "port", 3_306));
     }
 
-    static List<Problem> run(MysqlSettings settings, boolean mariadb, MysqlConnection session, long deadlineNanos)
+    static List<Problem> run(MysqlSettings settings, SqlDialect dialect, MysqlConnection session, long deadlineNanos)
             throws MysqlException {
         List<Problem> found = new ArrayList<>();
-        Problem expiryProblem = mariadb
+        Problem expiryProblem = dialect == SqlDialect.MARIADB
                 ? checkMariadbCertificate(session, deadlineNanos)
                 : checkMysqlCertificate(session, deadlineNanos);
         if (expiryProblem != null) {
@@ -99,7 +99,7 @@ final class SecurityChecks {
         }
         boolean caReadable = true;
         try {
-            SourceTlsVerifier.of(settings.replicationTls(), mariadb);
+            SourceTlsVerifier.of(settings.replicationTls(), dialect == SqlDialect.MARIADB);
         } catch (IOException | GeneralSecurityException e) {
             caReadable = false;
             found.add(Problem.warning(
@@ -111,7 +111,7 @@ final class SecurityChecks {
         if (settings.rebuild().tls() == null) {
             return found;
         }
-        List<QueryResult> results = session.run(mariadb ? MARIADB_SQL : MYSQL_SQL, deadlineNanos);
+        List<QueryResult> results = session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos);
         if (results.get(0).text(0, 0).isEmpty()) {
             found.add(Problem.warning(
                     ProblemCode.SECURE_FILE_PRIV_UNSET,
@@ -127,11 +127,12 @@ final class SecurityChecks {
         } else if (caReadable
                 && !results.get(1).isEmpty()
                 && results.get(1)
-                        .text(0, mariadb ? "Master_SSL_Verify_Server_Cert" : "checked")
+                        .text(0, dialect == SqlDialect.MARIADB ? "Master_SSL_Verify_Server_Cert" : "checked")
                         .equalsIgnoreCase("No")) {
-            HostPort source = source(results.get(1), mariadb);
-            ConnectivityFailure failure =
-                    new MysqlConnectivityCheck(settings, source, mariadb, deadlineNanos).run(null, false);
+            HostPort source = source(results.get(1), dialect);
+            ConnectivityFailure failure = new MysqlConnectivityCheck(
+                            settings, source, dialect == SqlDialect.MARIADB, deadlineNanos)
+                    .run(null, false);
             if (failure != null) {
                 // The statement below would end replication.
                 found.add(Problem.warning(
@@ -145,7 +146,7 @@ final class SecurityChecks {
                     ProblemCode.SOURCE_NOT_VERIFIED,
                     "The replica does not verify its source's certificate.",
                     "Run: "
-                            + (mariadb
+                            + (dialect == SqlDialect.MARIADB
                                     ? "STOP SLAVE; CHANGE MASTER TO "
                                             + tls.sourceOptions("MASTER").substring(2) + "; START SLAVE"
                                     : "STOP REPLICA; CHANGE REPLICATION SOURCE TO "

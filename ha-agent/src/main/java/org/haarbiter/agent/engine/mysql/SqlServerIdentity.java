@@ -12,9 +12,8 @@ import org.jspecify.annotations.Nullable;
 record SqlServerIdentity(String serverId, String uuid, String location) {
 
     /** The query whose result {@link #of} reads. */
-    static String sql(boolean mariadb) {
-        return "SELECT @@server_id, " + (mariadb ? "''" : "@@server_uuid")
-                + ", CONCAT(@@hostname, ' ', @@port, ' ', @@datadir)";
+    static String sql(SqlDialect dialect) {
+        return "SELECT @@server_id, " + dialect.serverUuidSql() + ", CONCAT(@@hostname, ' ', @@port, ' ', @@datadir)";
     }
 
     static SqlServerIdentity of(QueryResult row) {

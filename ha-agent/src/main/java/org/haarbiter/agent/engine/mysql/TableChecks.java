@@ -65,7 +65,7 @@ final class TableChecks {
     private static final Pattern SAFE_NAME = Pattern.compile("[\\w$]+\\.[\\w$]+");
     private static final Pattern ENCODED_CHAR = Pattern.compile("@([0-9a-f]{4})");
 
-    private final boolean mariadb;
+    private final SqlDialect dialect;
 
     /** The MyISAM tables, found by their files: no statement lists them without a right to all data. */
     private final List<String> myisamTables;
@@ -73,20 +73,20 @@ final class TableChecks {
     private final TreeMap<String, String> comparedValues = new TreeMap<>();
 
     /** Looks for MyISAM tables in the data directory; finds none if the agent can't read the files. */
-    TableChecks(Path dataDirectory, boolean mariadb) {
-        this.mariadb = mariadb;
+    TableChecks(Path dataDirectory, SqlDialect dialect) {
+        this.dialect = dialect;
         this.myisamTables = findMyisamTables(dataDirectory);
     }
 
     /** The queries whose results go to {@link #check}. */
     String sql() {
-        return mariadb ? SQL : SQL + READ_ONLY_SCHEMAS_SQL;
+        return dialect == SqlDialect.MARIADB ? SQL : SQL + READ_ONLY_SCHEMAS_SQL;
     }
 
     void check(List<QueryResult> results, List<Problem> problems) {
         comparedValues.put(ConfigSnapshot.TABLES, digests(results.get(2)));
         comparedValues.put(ConfigSnapshot.INDEXES, digests(results.get(3)));
-        if (!mariadb) {
+        if (dialect == SqlDialect.MYSQL) {
             QueryResult readOnlySchemas = results.get(4);
             TreeMap<String, String> names = new TreeMap<>();
             for (int i = 0; i < readOnlySchemas.size(); i++) {
@@ -109,7 +109,7 @@ final class TableChecks {
             problems.add(Problem.info(
                     ProblemCode.MYISAM_TABLE,
                     TextSanitizer.sanitize(table) + " is a MyISAM table. Replication can stop at it after a crash"
-                            + (mariadb ? "." : ", and no replica can be rebuilt."),
+                            + (dialect == SqlDialect.MARIADB ? "." : ", and no replica can be rebuilt."),
                     "Run: " + alterTableSql(table, "ENGINE=InnoDB")));
         }
     }
@@ -139,7 +139,7 @@ final class TableChecks {
         for (Map.Entry<String, String> entry : comparedValues.entrySet()) {
             result = result.with(entry.getKey(), entry.getValue());
         }
-        return mariadb || myisamTables.isEmpty()
+        return dialect == SqlDialect.MARIADB || myisamTables.isEmpty()
                 ? result
                 : result.with(ConfigSnapshot.UNCLONED_TABLES, String.join(", ", myisamTables));
     }

@@ -82,6 +82,6 @@ class MariadbDataDirectoryTest {
 
     private static MariadbDataDirectory dataDirectory(Path data) throws EngineException {
         return new MariadbDataDirectory(
-                data, new ExternalTools(null, true), "rebuilding", System.nanoTime() + 60_000_000_000L);
+                data, new ExternalTools(null, SqlDialect.MARIADB), "rebuilding", System.nanoTime() + 60_000_000_000L);
     }
 }

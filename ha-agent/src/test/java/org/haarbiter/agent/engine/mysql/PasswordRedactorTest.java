@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 class PasswordRedactorTest {
     private static final String PASSWORD = "it's \\ Rotated-2026-" + "x".repeat(60);
     private static final String STATEMENT = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='10.0.0.1', SOURCE_USER='repl',"
-            + " SOURCE_PASSWORD=" + SqlEngine.quote(PASSWORD) + ", SOURCE_AUTO_POSITION=1";
+            + " SOURCE_PASSWORD=" + SqlLiterals.quote(PASSWORD) + ", SOURCE_AUTO_POSITION=1";
     private static final byte OK = 0;
 
     @TempDir

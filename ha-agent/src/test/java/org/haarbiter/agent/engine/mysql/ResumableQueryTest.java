@@ -40,7 +40,7 @@ class ResumableQueryTest {
         server.respond(LOCK_WAIT_TIMEOUT);
         assertThatExceptionOfType(MysqlException.class)
                 .isThrownBy(() -> session.run(query, System.nanoTime()))
-                .matches(e -> e.code() == SqlEngine.LOCK_WAIT_TIMEOUT);
+                .matches(e -> e.code() == MysqlException.LOCK_WAIT_TIMEOUT);
         assertTimesOut(query);
         assertThat(server.requests).isEqualTo(2);
     }

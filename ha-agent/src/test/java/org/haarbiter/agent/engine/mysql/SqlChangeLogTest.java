@@ -26,7 +26,7 @@ class SqlChangeLogTest {
 
     @Test
     void passwordsAreMasked() {
-        String password = SqlEngine.quote("a';b\\$1`");
+        String password = SqlLiterals.quote("a';b\\$1`");
 
         assertThat(SqlChangeLog.changes(
                         "CHANGE MASTER TO MASTER_PASSWORD=" + password + ", MASTER_PORT=1;SELECT 1;START SLAVE"))

@@ -1,0 +1,86 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.process.ServerProcess;
+
+/** Runs the statements of commands on the local server. Deadlines are {@link System#nanoTime} values. Thread-safe. */
+final class CommandRunner implements AutoCloseable {
+    private final LocalServer local;
+    private final ReconnectingMysqlConnection commandConnection;
+    private final ReconnectingMysqlConnection slowConnection;
+
+    /** Commands under way that keep the server from answering others. */
+    private final AtomicInteger stallingCommands = new AtomicInteger();
+
+    CommandRunner(LocalServer local) {
+        this.local = local;
+        this.commandConnection = new ReconnectingMysqlConnection(local.settings());
+        this.slowConnection = new ReconnectingMysqlConnection(local.settings());
+    }
+
+    /** The connection that {@link #run} and {@link #tryRun} use. */
+    ReconnectingMysqlConnection connection() {
+        return commandConnection;
+    }
+
+    /** True while a statement of {@link #runExpectingStall} is running. */
+    boolean isStallExpected() {
+        return stallingCommands.get() > 0;
+    }
+
+    /** Runs statements of a command; failure is a sentence that begins with {@code operation}. */
+    List<QueryResult> run(String operation, String sql, long deadline) throws EngineException {
+        ServerProcess server = local.process();
+        try {
+            return commandConnection.run(server, sql, deadline);
+        } catch (MysqlException e) {
+            throw failure(operation, e);
+        }
+    }
+
+    /**
+     * As {@link #run}, for a statement during which the server is known to answer nobody for up to a second: that doesn't
+     * count as hung.
+     */
+    void runExpectingStall(String operation, String sql, long deadline) throws EngineException {
+        stallingCommands.incrementAndGet();
+        try {
+            run(operation, sql, deadline);
+        } finally {
+            stallingCommands.decrementAndGet();
+        }
+    }
+
+    /** As {@link #run}, with the server's own error left to the caller. */
+    List<QueryResult> tryRun(String sql, long deadline) throws EngineException, MysqlException {
+        return commandConnection.run(local.process(), sql, deadline);
+    }
+
+    /** The same for a query whose response the caller awaits in several intervals. */
+    List<QueryResult> tryRun(ResumableQuery query, long deadline) throws EngineException, MysqlException {
+        return commandConnection.run(local.process(), query, deadline);
+    }
+
+    /** As {@link #tryRun}, on a session that may be held up for a minute: other commands don't wait for it. */
+    List<QueryResult> tryRunSlow(String sql, long deadline) throws EngineException, MysqlException {
+        return slowConnection.run(local.process(), sql, deadline);
+    }
+
+    /** Converts a failed statement into the failure of a command. After a lost connection it checks whether the server has exited. */
+    EngineException failure(String operation, MysqlException e) {
+        if (e.kind() == MysqlException.Kind.LOST) {
+            local.exitHandler().recheck();
+        }
+        String remedy =
+                e.code() == MysqlException.MISSING_PRIVILEGE ? "; the agent's account needs: " + local.grantSql() : "";
+        return new EngineException(operation + ": " + e.getMessage() + remedy, e);
+    }
+
+    @Override
+    public void close() {
+        commandConnection.close();
+        slowConnection.close();
+    }
+}

@@ -1,0 +1,187 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.process.ServerProcess;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the steps of a fence on two reserved connections, so that the second step does not wait behind a blocked first one. Deadlines
+ * are {@link System#nanoTime} values. Thread-safe.
+ */
+final class FenceRunner implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(FenceRunner.class);
+
+    private static final long FENCE_LOGIN_TIMEOUT_NANOS = 100_000_000;
+    private static final long RETRY_DELAY_NANOS = 5_000_000;
+
+    /** The interval at which a fence checks whether patience is left. */
+    private static final long GRACE_POLL_NANOS = 50_000_000;
+
+    private final LocalServer local;
+    private final CommandRunner commands;
+    private final ReconnectingMysqlConnection firstFenceConnection;
+    private final ReconnectingMysqlConnection secondFenceConnection;
+
+    FenceRunner(LocalServer local, CommandRunner commands) {
+        this.local = local;
+        this.commands = commands;
+        this.firstFenceConnection = new ReconnectingMysqlConnection(local.settings());
+        this.secondFenceConnection = new ReconnectingMysqlConnection(local.settings());
+    }
+
+    ReconnectingMysqlConnection firstConnection() {
+        return firstFenceConnection;
+    }
+
+    /** The second connection, which also serves statements that must not wait for a blocked command. */
+    ReconnectingMysqlConnection secondConnection() {
+        return secondFenceConnection;
+    }
+
+    /** The process that a fence is for; null where it has ended. */
+    @Nullable
+    ServerProcess fenceTarget() throws EngineException {
+        ServerProcess current = local.monitor().requireKnown("fencing");
+        if (current.pollExit() != null) {
+            return null;
+        }
+        long deadline = System.nanoTime() + FENCE_LOGIN_TIMEOUT_NANOS;
+        for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
+            // Mostly they are open. Where this process has only just started, its own login mustn't pass for a server
+            // that doesn't obey.
+            try {
+                connection.open(current, deadline);
+            } catch (MysqlException e) {
+                LOG.debug("opening a session for a fence", e);
+            }
+        }
+        return current;
+    }
+
+    /**
+     * Tries a statement once in an emergency; a failure is left to the next escalation step.
+     *
+     * @param step the step's name in the log
+     */
+    boolean attempt(String step, boolean useFirst, ServerProcess server, String sql, long deadline) {
+        return attempt(step, useFirst, server, new ResumableQuery(sql), deadline);
+    }
+
+    /** The same for a query that the caller may attempt again. */
+    boolean attempt(String step, boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+        return attemptWithRetries(step, useFirst, server, query, deadline, GracePeriod.NONE);
+    }
+
+    /**
+     * Tries a statement in an emergency, repeatedly while patience is left: a slow server on a crowded machine gets there.
+     *
+     * @param deadline the attempt lasts at least until then, whatever patience is left
+     */
+    boolean attemptWithRetries(
+            String step,
+            boolean useFirst,
+            ServerProcess server,
+            ResumableQuery query,
+            long deadline,
+            GracePeriod gracePeriod) {
+        long start = System.nanoTime();
+        MysqlException error = runFenceQuery(useFirst, server, query, deadline);
+        while (error != null && gracePeriod.remainingNanos() > 0 && server.pollExit() == null) {
+            if (error.kind() != MysqlException.Kind.NO_ANSWER) {
+                LockSupport.parkNanos(RETRY_DELAY_NANOS);
+            }
+            error = runFenceQuery(
+                    useFirst,
+                    server,
+                    query,
+                    System.nanoTime() + Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos()));
+        }
+        long micros = (System.nanoTime() - start) / 1_000;
+        if (error == null) {
+            LOG.info("{}: done in {} us", step, micros);
+        } else {
+            LOG.warn("{}: {} after {} us", step, error.getMessage(), micros);
+        }
+        return error == null;
+    }
+
+    private @Nullable MysqlException runFenceQuery(
+            boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+        ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
+        try {
+            if (connection.isInUse()) {
+                // By this agent's own work, which is no disobedience of the server's.
+                try (ReconnectingMysqlConnection tempConnection = new ReconnectingMysqlConnection(local.settings())) {
+                    tempConnection.run(server, query, deadline);
+                    return null;
+                }
+            }
+            try {
+                connection.run(server, query, deadline);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.LOST || server.pollExit() != null) {
+                    throw e;
+                }
+                connection.run(server, query, deadline);
+            }
+            return null;
+        } catch (MysqlException e) {
+            return e;
+        }
+    }
+
+    /**
+     * Kills a server that may be taking writes, as a fence's last step. A server that was last seen closed, such as a starting one, is
+     * spared. Slowness is no reason to kill it, and its fence is requested again.
+     */
+    void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
+        local.monitor().writability().throwIfFenced(reason);
+        local.kill(target, reason);
+    }
+
+    /**
+     * Checks the lease one last time before writes open, after ending any outstanding fence statement. Such a statement may still wait
+     * in the server for unacknowledged commits. Opening releases those, and the statement would then close the server again.
+     */
+    void requireLease(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
+        String operation = "ending an earlier fence's statement";
+        for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
+            if (connection.isPending()) {
+                commands.run(operation, "KILL QUERY " + connection.connectionId(), deadline);
+                try {
+                    connection.drainPending(local.process(), deadline);
+                } catch (MysqlException e) {
+                    throw commands.failure(operation, e);
+                }
+            }
+        }
+        // After that: a fence that began meanwhile has taken the permission away.
+        if (!leaseValid.getAsBoolean()) {
+            throw new EngineException(
+                    "writes stay closed: the permission of epoch " + request.epoch() + " has run out");
+        }
+    }
+
+    @Nullable
+    List<QueryResult> queryOrNull(String step, ServerProcess server, String sql, long deadline) {
+        try {
+            return secondFenceConnection.run(server, sql, deadline);
+        } catch (MysqlException e) {
+            LOG.warn("{}: {}", step, e.getMessage());
+            return null;
+        }
+    }
+
+    @Override
+    public void close() {
+        firstFenceConnection.close();
+        secondFenceConnection.close();
+    }
+}

@@ -1,0 +1,174 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
+import org.haarbiter.agent.process.ConnectionReset;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.SqlProcessLocator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The database server beside this agent: its process, its socket and its TCP connections. Thread-safe. */
+final class LocalServer {
+    private static final Logger LOG = LoggerFactory.getLogger(LocalServer.class);
+
+    private final MysqlSettings settings;
+    private final SqlDialect dialect;
+    private final SqlProcessLocator locator;
+    private final ConnectionReset connectionReset;
+    private final ExitHandler exitHandler;
+    private final ServerMonitor<ServerProcess> monitor;
+    private volatile boolean adopted;
+
+    /** Creates the handle of a server that need not run yet. The probe is not called before the first observation. */
+    LocalServer(MysqlSettings settings, SqlDialect dialect, ServerProbe<ServerProcess> probe) {
+        this.settings = settings;
+        this.dialect = dialect;
+        this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
+        this.connectionReset = new ConnectionReset(settings.address());
+        this.exitHandler =
+                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+        this.monitor = new ServerMonitor<>(
+                settings.address(),
+                probe,
+                settings.timeouts().probeTimeoutMillis(),
+                settings.timeouts().busyTimeoutMillis());
+    }
+
+    MysqlSettings settings() {
+        return settings;
+    }
+
+    SqlDialect dialect() {
+        return dialect;
+    }
+
+    SqlProcessLocator locator() {
+        return locator;
+    }
+
+    ConnectionReset connectionReset() {
+        return connectionReset;
+    }
+
+    ExitHandler exitHandler() {
+        return exitHandler;
+    }
+
+    ServerMonitor<ServerProcess> monitor() {
+        return monitor;
+    }
+
+    /** The GRANT statements that give the agent's account everything it needs. */
+    String grantSql() {
+        return dialect.grantSql(settings.agent().user());
+    }
+
+    /**
+     * The server process that commands go to.
+     *
+     * @throws EngineException if the process is unknown or has exited
+     */
+    ServerProcess process() throws EngineException {
+        return monitor.requireAlive();
+    }
+
+    void markAdopted() {
+        adopted = true;
+    }
+
+    /** True if probes and housekeeping may change the server. */
+    boolean isAdopted() {
+        return adopted;
+    }
+
+    /** Whether a process serves the data directory; true also where that can't be seen. */
+    boolean isRunning() {
+        try {
+            return locator.findByDataDirectory() > 0;
+        } catch (IOException e) {
+            LOG.warn("looking whether the server runs: {}", e.toString());
+            return true;
+        }
+    }
+
+    /** Connects to the socket, unless that would make systemd start a server that is stopped or stopping. */
+    MysqlConnection connectSocket() throws IOException {
+        ServerProcess current = monitor.server();
+        if (current != null && current.pollExit() == null) {
+            if (current.hasClosedInheritedListener()) {
+                throw new ConnectException("process " + current.pid() + " no longer listens at " + settings.socket());
+            }
+        } else if (locator.listensWithoutServer()) {
+            throw new ConnectException("another process listens at " + settings.socket()
+                    + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
+        }
+        return MysqlConnection.connect(
+                settings.socket(), settings.agent().user(), settings.agent().password());
+    }
+
+    /**
+     * The pid of the server that a logged-in session leads to.
+     *
+     * @throws IOException if no process can be verified as that server
+     */
+    int pidOf(MysqlConnection session, long deadlineNanos) throws IOException, MysqlException {
+        int peerPid = session.peerPid();
+        if (SqlProcessLocator.isServer(peerPid)) {
+            return peerPid;
+        }
+        String pidFile =
+                session.run("SELECT @@global.pid_file", deadlineNanos).get(0).text(0, 0);
+        int pid = locator.findByPidFile(pidFile);
+        if (pid < 0) {
+            throw new IOException("the server's process cannot be identified: " + settings.socket()
+                    + " was not created by a visible mysqld or mariadbd, and " + pidFile + " names none that works in "
+                    + settings.dataDirectory()
+                    + ". Check data-directory, and run the agent as the server's user and in its pid namespace");
+        }
+        return pid;
+    }
+
+    /** A new, separate session with the process that serves the socket now. */
+    MysqlConnection openSession(long deadlineNanos) throws MysqlException {
+        MysqlConnection session;
+        try {
+            session = connectSocket();
+        } catch (IOException e) {
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+        try {
+            session.login(deadlineNanos);
+            session.run(ReconnectingMysqlConnection.INIT_SQL, deadlineNanos);
+            return session;
+        } catch (MysqlException e) {
+            session.close();
+            throw e;
+        }
+    }
+
+    void kill(ServerProcess target, String reason) throws EngineException {
+        exitHandler.kill(target, reason);
+    }
+
+    int resetConnections() {
+        return connectionReset.reset();
+    }
+
+    /** Ends the connections that the server has opened to that port elsewhere; -1 where the agent can't. */
+    int resetOutgoing(int port, ServerProcess server) {
+        int count = connectionReset.resetOutgoing(port, server);
+        if (count > 0) {
+            LOG.info("changing the server: {} of its connections to port {} are reset", count, port);
+        }
+        return count;
+    }
+
+    boolean canResetConnections() {
+        return connectionReset.unavailable() == null;
+    }
+}

@@ -1,0 +1,174 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks whether the local server's data is complete, and admits one rebuild at a time. Data is incomplete during a rebuild, after a
+ * failed one, and after a reset of the binary log. Thread-safe.
+ */
+final class RebuildCoordinator {
+    private static final Logger LOG = LoggerFactory.getLogger(RebuildCoordinator.class);
+
+    private final LocalServer local;
+    private final CommandRunner commands;
+    private final UnmanagedChannels unmanagedChannels;
+    private final RebuildMarker marker;
+    private final ExternalTools tools;
+
+    /** A rebuild is under way in this process. */
+    private final AtomicBoolean rebuilding = new AtomicBoolean();
+
+    /** An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker last. */
+    @FunctionalInterface
+    interface Procedure {
+        void replaceData(HostPort donor, ProgressListener progress, long deadlineNanos) throws EngineException;
+    }
+
+    RebuildCoordinator(LocalServer local, CommandRunner commands, UnmanagedChannels unmanagedChannels) {
+        this.local = local;
+        this.commands = commands;
+        this.unmanagedChannels = unmanagedChannels;
+        this.marker = new RebuildMarker(local.settings().rebuild().stateDirectory());
+        this.tools = new ExternalTools(local.settings().rebuild().toolsDirectory(), local.dialect());
+    }
+
+    LocalServer local() {
+        return local;
+    }
+
+    CommandRunner commands() {
+        return commands;
+    }
+
+    UnmanagedChannels unmanagedChannels() {
+        return unmanagedChannels;
+    }
+
+    RebuildMarker marker() {
+        return marker;
+    }
+
+    ExternalTools tools() {
+        return tools;
+    }
+
+    /**
+     * Runs the procedure on the calling thread.
+     *
+     * @throws EngineException if it fails, if the donor is this server, or if another rebuild is running
+     */
+    void rebuild(Procedure procedure, HostPort donor, ProgressListener progress, Duration timeout)
+            throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        if (donor.equals(local.settings().address())) {
+            throw new EngineException("rebuilding from " + donor + ": that is this server itself");
+        }
+        if (!rebuilding.compareAndSet(false, true)) {
+            throw new EngineException("rebuilding from " + donor + ": a rebuild of this server is under way already");
+        }
+        try {
+            procedure.replaceData(donor, progress, deadline);
+        } finally {
+            rebuilding.set(false);
+        }
+    }
+
+    /**
+     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
+     * rebuild.
+     */
+    void requireCompleteData(String operation) throws EngineException {
+        Problem problem = rebuildProblem();
+        if (problem != null) {
+            throw new EngineException(operation + ": refused: " + problem.message()
+                    + (problem.remedy().isEmpty() ? "" : " " + problem.remedy()));
+        }
+    }
+
+    /**
+     * Throws if the server's data is incomplete, but accepts a server whose log was reset. For commands that such a server can bear:
+     * commits that wait there would hold up its rebuild.
+     */
+    void requireDataAllowingLogReset(String operation) throws EngineException {
+        if (isRebuilding() || !marker.isLogReset()) {
+            requireCompleteData(operation);
+        }
+    }
+
+    /** A rebuild is under way in this process. */
+    boolean isRebuilding() {
+        return rebuilding.get();
+    }
+
+    private @Nullable Problem rebuildProblem() {
+        return marker.problem(isRebuilding());
+    }
+
+    Observation withRebuildProblem(Observation observation) {
+        Problem problem = rebuildProblem();
+        return problem == null ? observation : observation.asRebuilding(problem);
+    }
+
+    /**
+     * Detects that the log of a server that takes writes was reset. The server then gives used numbers to other transactions, which
+     * replicas skip.
+     */
+    void detectLogReset(@Nullable Observation before, Observation after) {
+        if (before == null
+                || !before.writable()
+                || !after.writable()
+                || !after.fullResponse()
+                || !after.instance().equals(before.instance())
+                || after.applied().equals(before.applied())
+                || after.applied().length() > before.applied().length()
+                || marker.content() != null) {
+            return;
+        }
+        PositionKind kind = local.dialect().capabilities().positionKind();
+        Position lost = kind.parse(before.applied()).lostIn(kind.parse(after.applied()));
+        if (!lost.isEmpty()) {
+            LOG.error(
+                    "the server's log was reset while it took writes: it doesn't know {} any more", lost.abbreviated());
+            try {
+                marker.writeLogReset();
+            } catch (IOException e) {
+                LOG.error("this can't be written down", e);
+            }
+        }
+    }
+
+    /** Saves everything that the server has logged since its log was reset; null if that is nothing. */
+    @Nullable
+    ErrantTransactions exportResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
+            throws EngineException {
+        Path newest = logs.get(logs.size() - 1);
+        String lastWrite;
+        try {
+            lastWrite = Files.getLastModifiedTime(newest).toString();
+        } catch (IOException e) {
+            throw new EngineException("saving the transactions since the log reset: reading " + newest + ": " + e, e);
+        }
+        ErrantTransactions exported = new ErrantTransactionExporter(
+                        tools,
+                        ResetLogTransactions.of(local.dialect().capabilities().positionKind(), lastWrite))
+                .export(serverId, logs, directory, deadline);
+        return exported.transactions() == 0 ? null : exported;
+    }
+}

@@ -1,0 +1,165 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.HostPort;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The background thread that keeps the standby connections open, repairs unmanaged channels and schedules the configuration checks. */
+final class SqlHousekeeper {
+    private static final Logger LOG = LoggerFactory.getLogger(SqlHousekeeper.class);
+
+    private static final long HOUSEKEEPING_INTERVAL_NANOS = 5_000_000_000L;
+    private static final long KEEPALIVE_TIMEOUT_NANOS = 50_000_000;
+    private static final long SLOW_CHECK_INTERVAL_NANOS = 60_000_000_000L;
+
+    private final LocalServer local;
+    private final Tasks tasks;
+    private final List<ReconnectingMysqlConnection> standbyConnections;
+    private final ConfigChecker configChecker;
+    private final UnmanagedChannels unmanagedChannels;
+    private final RebuildCoordinator rebuilds;
+    private final ReconnectingMysqlConnection checkConnection;
+    private final Thread thread = new Thread(this::runHousekeeping, "keep-sessions");
+    private volatile boolean closed;
+    private volatile boolean responsive;
+
+    /** An engine's own periodic work, which runs on the housekeeping thread. */
+    interface Tasks {
+        /**
+         * Makes sure that replicas can log in without delay once this server is promoted. Called at the start of each process and every few
+         * seconds.
+         */
+        default void warmLoginCache(long deadlineNanos) {}
+
+        /** Asks the server for facts that seldom change. Called every few seconds. */
+        void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
+                throws MysqlException;
+    }
+
+    /**
+     * Creates the thread, which closes the checker when it ends.
+     *
+     * @param standbyConnections the connections that must be logged in before a fence or a command needs them
+     */
+    SqlHousekeeper(
+            LocalServer local,
+            Tasks tasks,
+            List<ReconnectingMysqlConnection> standbyConnections,
+            ConfigChecker configChecker,
+            UnmanagedChannels unmanagedChannels,
+            RebuildCoordinator rebuilds) {
+        this.local = local;
+        this.tasks = tasks;
+        this.standbyConnections = standbyConnections;
+        this.configChecker = configChecker;
+        this.unmanagedChannels = unmanagedChannels;
+        this.rebuilds = rebuilds;
+        this.checkConnection = new ReconnectingMysqlConnection(local.settings());
+        thread.setDaemon(true);
+    }
+
+    void start() {
+        thread.start();
+    }
+
+    /** Records whether the server answered the latest probe. Housekeeping pauses while it does not. For the probe thread. */
+    void setResponsive(boolean answered) {
+        boolean wasResponsive = responsive;
+        responsive = answered;
+        if (answered && !wasResponsive) {
+            wakeUp();
+        }
+    }
+
+    /** Starts the next round without waiting for the interval. Any thread. */
+    void wakeUp() {
+        LockSupport.unpark(thread);
+    }
+
+    /** Lets the thread end after its current round, or when it is next woken. */
+    void requestStop() {
+        closed = true;
+    }
+
+    void disconnect() {
+        checkConnection.close();
+    }
+
+    /** Waits up to two seconds for the thread to end. */
+    void awaitStop() {
+        try {
+            thread.join(2_000);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void runHousekeeping() {
+        String warmedInstance = "";
+        long nextCheckNanos = System.nanoTime();
+        HostPort lastSource = null;
+        while (!closed) {
+            ServerProcess server = local.monitor().server();
+            if (server != null && responsive && server.exitReason() == null) {
+                boolean newProcess = !warmedInstance.equals(server.instance());
+                long timeoutNanos = newProcess ? 20 * KEEPALIVE_TIMEOUT_NANOS : KEEPALIVE_TIMEOUT_NANOS;
+                try {
+                    for (ReconnectingMysqlConnection connection : standbyConnections) {
+                        connection.keepAlive(server, System.nanoTime() + timeoutNanos);
+                    }
+                    tasks.warmLoginCache(System.nanoTime() + ConfigChecker.SLOW_CHECK_TIMEOUT_NANOS);
+                    refreshServerState(server);
+                    if (newProcess) {
+                        warmUp();
+                        warmedInstance = server.instance();
+                    }
+                    configChecker.runFrequentChecks(server);
+                    Observation observation = local.monitor().last();
+                    HostPort currentSource = observation == null ? null : observation.source();
+                    boolean sourceChanged = !Objects.equals(currentSource, lastSource);
+                    lastSource = currentSource;
+                    if (newProcess
+                            || sourceChanged
+                            || configChecker.isIncomplete()
+                            || System.nanoTime() - nextCheckNanos >= 0) {
+                        configChecker.runSlowChecks(server);
+                        nextCheckNanos = System.nanoTime() + SLOW_CHECK_INTERVAL_NANOS;
+                    }
+                } catch (MysqlException e) {
+                    LOG.debug("keeping sessions open", e);
+                    if (e.kind() == MysqlException.Kind.LOST) {
+                        local.exitHandler().recheck();
+                    }
+                }
+            }
+            LockSupport.parkNanos(this, HOUSEKEEPING_INTERVAL_NANOS);
+        }
+        configChecker.close();
+    }
+
+    private void refreshServerState(ServerProcess server) throws MysqlException {
+        long deadline = System.nanoTime() + ConfigChecker.SLOW_CHECK_TIMEOUT_NANOS;
+        try {
+            tasks.refreshMetadata(checkConnection, server, deadline);
+            if (!rebuilds.isRebuilding()) {
+                unmanagedChannels.probe(server, local.isAdopted(), deadline);
+            }
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.LOST) {
+                throw e;
+            }
+            // Mostly commits wait, or a privilege is missing. The checks that follow report that, and must still run.
+            LOG.debug("looking at binary logs and channels", e);
+        }
+    }
+
+    /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
+    private void warmUp() {
+        local.connectionReset().count();
+    }
+}

@@ -1,0 +1,319 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.disk.DiskCanary;
+import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
+import org.haarbiter.agent.engine.probe.RejectedConnections;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Builds the observations of a running server from its replication status and the results of the checks. The probe thread calls
+ * {@link #reset} and {@link #observeRunning}; any thread may call the other methods.
+ */
+final class SqlObserver implements AutoCloseable {
+    private final LocalServer local;
+    private final ServerMonitor<ServerProcess> monitor;
+    private final StatusQueries queries;
+    private final CommandRunner commands;
+    private final RebuildCoordinator rebuilds;
+    private final StallResolver stallResolver;
+    private final ConfigChecker configChecker;
+    private final SourceChecker sourceChecker;
+    private final UnmanagedChannels unmanagedChannels;
+    private final DiskCanary canary;
+    private final SecondaryDiskMonitor diskMonitor;
+    private final ReconnectingMysqlConnection statusConnection;
+    private final ReplicaConnectionReader replicaReader;
+    private final LagEstimator lagEstimator = new LagEstimator();
+
+    /** The newest replication state, which commands use too; null until this process has reported one. */
+    private volatile @Nullable ReplicaStatus lastStatus;
+
+    // Only the observing thread uses these.
+    private String attachedInstance = "";
+    private final SourceErrorTracker sourceErrors = new SourceErrorTracker();
+    private final RejectedConnections rejectedConnections = new RejectedConnections("max_connections");
+    private final ApplierErrorTracker applierErrors = new ApplierErrorTracker();
+
+    /** Starts the disk canary. The observer closes the disk monitor. */
+    SqlObserver(
+            LocalServer local,
+            StatusQueries queries,
+            CommandRunner commands,
+            RebuildCoordinator rebuilds,
+            StallResolver stallResolver,
+            ConfigChecker configChecker,
+            SourceChecker sourceChecker,
+            UnmanagedChannels unmanagedChannels,
+            SecondaryDiskMonitor diskMonitor) {
+        MysqlSettings settings = local.settings();
+        this.local = local;
+        this.monitor = local.monitor();
+        this.queries = queries;
+        this.commands = commands;
+        this.rebuilds = rebuilds;
+        this.stallResolver = stallResolver;
+        this.configChecker = configChecker;
+        this.sourceChecker = sourceChecker;
+        this.unmanagedChannels = unmanagedChannels;
+        this.diskMonitor = diskMonitor;
+        this.statusConnection = new ReconnectingMysqlConnection(settings);
+        this.replicaReader = new ReplicaConnectionReader(local.dialect());
+        this.canary =
+                new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);
+        canary.start();
+    }
+
+    /** Discards what is known about the previous server process. */
+    void reset() {
+        lastStatus = null;
+        stallResolver.onRequiredAcksSet();
+        rejectedConnections.reset();
+        configChecker.reset();
+        sourceChecker.reset();
+    }
+
+    /** Queries the replication status of a server that has answered the probe, and applies the workarounds for stalls. */
+    Observation observeRunning(ProbeResult probe, long deadline) {
+        ServerProcess server = Objects.requireNonNull(monitor.server());
+        List<Problem> problems = new ArrayList<>();
+        String agentRejection = null;
+        boolean statusFresh = false;
+        ReplicaStatus status;
+        try {
+            if (!attachedInstance.equals(server.instance())) {
+                queries.onAttach(statusConnection, server, deadline);
+                attachedInstance = server.instance();
+            }
+            stallResolver.restoreSemiSync(statusConnection, server, deadline);
+            status = queries.parseReplication(
+                    statusConnection.run(server, queries.replicationSql(), deadline), probe.applied());
+            status = sourceErrors.adjust(status);
+            lastStatus = status;
+            statusFresh = true;
+            lagEstimator.update(status, probe.applied(), System.nanoTime());
+            replicaReader.refresh(statusConnection, server, status.semiSync().syncReplicas(), deadline);
+            if (probe.writable()) {
+                stallResolver.onWritable(
+                        statusConnection,
+                        server,
+                        probe.applied(),
+                        status,
+                        lagEstimator.waitingMillis(),
+                        problems,
+                        deadline);
+            } else {
+                stallResolver.onReadOnly();
+            }
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.LOST) {
+                local.exitHandler().recheck();
+            }
+            status = lastStatus;
+            // A full server may have let the agent in on the one connection that it keeps for administrators.
+            if (e.isTooManyConnections()) {
+                agentRejection = e.connectionLimitMessage();
+            } else {
+                problems.add(configChecker.queryFailed("replication status", e));
+            }
+        }
+        MysqlException rejection = replicaReader.lastError();
+        if (rejection != null) {
+            problems.add(configChecker.queryFailed("replica connections", rejection));
+        }
+        ProblemCollector.addIfAny(problems, configChecker.loginProblem());
+        ProblemCollector.addIfAny(problems, canary.unavailable());
+        ProblemCollector.addIfAny(problems, canary.rootProblem());
+        ProblemCollector.addIfAny(problems, local.connectionReset().unavailable());
+        ProblemCollector.addIfAny(problems, server.killProblem());
+        ProblemCollector.addIfAny(problems, queries.backupProblem());
+        problems.addAll(unmanagedChannels.problems());
+        if (status != null && status.receiverErrno() != 0) {
+            // It counts the attempts, which would make another sentence of it each second.
+            problems.add(Problem.warning(
+                    ProblemCode.REPLICATION_ERROR,
+                    "The receiver thread for " + status.source() + " reports error " + status.receiverErrno() + " ("
+                            + status.receiverError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", "") + ").",
+                    "Check that the source is running, is reachable and accepts the replication account."));
+        }
+        ProblemCollector frequentResults = configChecker.frequentFindings();
+        ProblemCollector slowResults = configChecker.slowFindings();
+        if (status != null) {
+            problems.addAll(sourceChecker.driftFrom(status.source()));
+        }
+        problems.addAll(frequentResults.problems());
+        problems.addAll(slowResults.problems());
+        List<Problem> blockers = new ArrayList<>(frequentResults.blockers());
+        blockers.addAll(slowResults.blockers());
+        ProblemCollector.addIfAny(
+                blockers, applierErrors.update(status, local.dialect().startApplierSql(), System.nanoTime()));
+        ServerState state = ServerState.RUNNING;
+        String detail = "";
+        DiskCanary.DiskFailure failure = canary.failure() == null ? diskMonitor.failure() : canary.failure();
+        String limitMessage = agentRejection != null || status == null ? agentRejection : checkConnectionLimit(status);
+        if (failure != null) {
+            state = failure.state();
+            detail = failure.detail();
+        } else if (limitMessage != null) {
+            state = ServerState.REFUSING;
+            detail = limitMessage;
+        }
+        long nowNanos = System.nanoTime();
+        boolean hasSource = status != null && status.source() != null;
+        Observation observation = observation(
+                        state,
+                        detail,
+                        server.instance(),
+                        probe,
+                        status,
+                        hasSource ? lagEstimator.lagMillis(nowNanos) : -1,
+                        hasSource ? lagEstimator.lastSeenMillis(nowNanos) : -1,
+                        status == null || status.semiSync().syncReplicas() < 0 ? -1 : lagEstimator.waitingMillis(),
+                        problems,
+                        Eligibility.UNKNOWN
+                                .withBlockers(blockers)
+                                .withRejectsReads(frequentResults.rejectsReads())
+                                .withConfig(configChecker.config()))
+                .withFullResponse(statusFresh);
+        return frequentResults.isLastResort() || slowResults.isLastResort()
+                ? observation.withPriority(Observation.LAST_PRIORITY)
+                : observation;
+    }
+
+    private Observation observation(
+            ServerState state,
+            String detail,
+            String instance,
+            ProbeResult probe,
+            @Nullable ReplicaStatus status,
+            long lagMillis,
+            long lastSeenMillis,
+            long waitingMillis,
+            List<Problem> problems,
+            Eligibility eligibility) {
+        return new Observation(
+                        new ServerStatus(state, detail, instance, probe.serverId(), probe.version(), probe.writable()),
+                        new ReplicationStatus(
+                                status == null ? null : status.source(),
+                                status != null && status.receiver() == ReplicaStatus.ReceiverState.RUNNING,
+                                status != null && status.isApplying(),
+                                status == null
+                                        ? probe.applied().toString()
+                                        : status.received().toString(),
+                                probe.applied().toString(),
+                                lagMillis,
+                                lastSeenMillis),
+                        new AckStatus(
+                                status == null ? -1 : status.semiSync().syncReplicas(),
+                                status == null ? 0 : status.semiSync().requiredAcks(),
+                                waitingMillis,
+                                status == null ? ReplicaConnections.UNKNOWN : replicaReader.last()),
+                        status != null && status.semiSync().replicaEnabled(),
+                        problems)
+                .withEligibility(SourceErrorTracker.eligibility(probe, status, eligibility, queries.lostMillis()))
+                .withDropsUnappliedOnRestart(queries.dropsRelayLogOnRestart());
+    }
+
+    private @Nullable String checkConnectionLimit(ReplicaStatus status) {
+        rejectedConnections.update(status.connections().rejected());
+        return rejectedConnections.message(
+                status.connections().open(), status.connections().limit());
+    }
+
+    /** The statements of a whole probe, which a command can append to its own; {@link #updateReplication} and {@link #toObservation} read their results. */
+    String fullProbeSql() {
+        return queries.probeSql() + ";" + queries.replicationSql();
+    }
+
+    /** Probes replication anew for a command. */
+    ReplicaStatus queryReplication(String operation, long deadline) throws EngineException {
+        return updateReplication(commands.run(operation, fullProbeSql(), deadline), 0);
+    }
+
+    /**
+     * The replication state in the results of {@link #fullProbeSql}.
+     *
+     * @param offset the index of the first of those results
+     */
+    ReplicaStatus updateReplication(List<QueryResult> results, int offset) {
+        ReplicaStatus status = queries.parseReplication(
+                results.subList(offset + 1, results.size()),
+                queries.parseProbe(results.get(offset)).applied());
+        lastStatus = status;
+        return status;
+    }
+
+    /**
+     * The observation that a command got from {@link #fullProbeSql}. A command can't judge the server's condition, so that comes from the
+     * newest probe. Null if that probe was of another process, or found the server not running.
+     */
+    @Nullable
+    Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
+        Observation previous = monitor.lastRunning(server.instance());
+        if (previous == null) {
+            return null;
+        }
+        return rebuilds.withRebuildProblem(observation(
+                        previous.state(),
+                        previous.detail(),
+                        previous.instance(),
+                        queries.parseProbe(results.get(offset)),
+                        updateReplication(results, offset),
+                        previous.lagMillis(),
+                        previous.sourceLastSeenMillis(),
+                        previous.waitingMillis(),
+                        previous.problems(),
+                        previous.eligibility())
+                .withFullResponse(true));
+    }
+
+    /** True if the newest probe showed everything up to the position as applied. That stays true for the same process. */
+    boolean hasApplied(String target) {
+        Observation observation = monitor.last();
+        ServerProcess server = monitor.server();
+        PositionKind kind = local.dialect().capabilities().positionKind();
+        return observation != null
+                && server != null
+                && observation.instance().equals(server.instance())
+                && kind.parse(observation.applied()).covers(kind.parse(target));
+    }
+
+    /** The newest replication state; null before the first probe. */
+    @Nullable
+    ReplicaStatus lastReplication() {
+        return lastStatus;
+    }
+
+    /** True if the newest probe found a source on the group's own channel. */
+    boolean hasSource() {
+        ReplicaStatus status = lastStatus;
+        return status != null && status.source() != null;
+    }
+
+    /** How long ago the source was heard, in ms; -1 where it never was. */
+    long sourceLastSeenMillis() {
+        return lagEstimator.lastSeenMillis(System.nanoTime());
+    }
+
+    @Override
+    public void close() {
+        canary.close();
+        diskMonitor.close();
+        statusConnection.close();
+    }
+}

@@ -1,0 +1,285 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import java.nio.file.NoSuchFileException;
+import java.util.Objects;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.probe.ProbeException;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.SqlProcessLocator;
+import org.haarbiter.agent.process.WatchedProcess;
+import org.haarbiter.common.model.ServerState;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Finds the server's process and sends it {@link StatusQueries#probeSql}, which takes no lock, on a dedicated connection. */
+final class SqlProbe implements ServerProbe<ServerProcess> {
+    private static final Logger LOG = LoggerFactory.getLogger(SqlProbe.class);
+
+    private static final long SCAN_INTERVAL_NANOS = 50_000_000;
+    private static final long EXPECTED_STALL_MILLIS = 1_500;
+
+    private final MysqlSettings settings;
+    private final StatusQueries queries;
+    private final Listener probeListener;
+    private final LocalServer local;
+    private final ServerMonitor<ServerProcess> monitor;
+
+    private @Nullable MysqlConnection session;
+    private long nextScanNanos = System.nanoTime();
+
+    /** True once the process behind {@link #session} is known. */
+    private boolean identified;
+
+    private boolean serverWasAbsent;
+
+    /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
+    private boolean starting;
+
+    /** Receives the probe's findings, on the probe thread. */
+    interface Listener {
+        /** Called when the monitor has moved to another server process, before that process is watched for its exit. */
+        void onNewProcess();
+
+        /** Completes the observation of a server that has answered the probe. */
+        Observation onResponse(ProbeResult probe, long deadlineNanos);
+
+        /** The milliseconds since the last contact with the source; -1 if there was none. */
+        long sourceLastSeenMillis();
+
+        /** True while a command runs that is known to make the server unresponsive. */
+        boolean isStallExpected();
+    }
+
+    SqlProbe(MysqlSettings settings, SqlDialect dialect, StatusQueries queries, Listener probeListener) {
+        this.settings = settings;
+        this.queries = queries;
+        this.probeListener = probeListener;
+        this.local = new LocalServer(settings, dialect, this);
+        this.monitor = local.monitor();
+    }
+
+    /** The server whose monitor drives this probe. */
+    LocalServer localServer() {
+        return local;
+    }
+
+    @Override
+    public WatchedProcess process(ServerProcess server) {
+        return server;
+    }
+
+    @Override
+    public void connect(long deadlineNanos) throws ProbeException {
+        MysqlConnection current = session;
+        if (current == null) {
+            current = openSocket();
+            session = current;
+            identified = identifyBySocket(current);
+        }
+        if (!current.isReady()) {
+            login(current, deadlineNanos);
+        }
+        if (!identified) {
+            identifyByPidFile(current, deadlineNanos);
+            identified = true;
+        }
+        starting = false;
+    }
+
+    private MysqlConnection openSocket() throws ProbeException {
+        try {
+            return local.connectSocket();
+        } catch (ConnectException | NoSuchFileException e) {
+            serverWasAbsent = true;
+            findStartingServer();
+            throw ProbeException.notListening(
+                    monitor.server() != null
+                            ? String.valueOf(e.getMessage())
+                            : e instanceof NoSuchFileException
+                                    ? "there is no socket " + settings.socket()
+                                            + ": start the server, or check the socket setting"
+                                    : e.getMessage() + ": start the server");
+        } catch (IOException e) {
+            throw ProbeException.unreachable(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** Finds a server that doesn't listen yet by its data directory, so that it can be fenced. */
+    private void findStartingServer() {
+        ServerProcess current = monitor.server();
+        if ((current != null && current.pollExit() == null) || System.nanoTime() - nextScanNanos < 0) {
+            return;
+        }
+        local.exitHandler().recheck();
+        nextScanNanos = System.nanoTime() + SCAN_INTERVAL_NANOS;
+        try {
+            int pid = local.locator().findByDataDirectory();
+            if (pid > 0) {
+                ServerProcess found = ServerProcess.of(pid);
+                if (current == null || !found.instance().equals(current.instance())) {
+                    starting = true;
+                    attachProcess(found);
+                } else {
+                    found.close();
+                }
+            }
+        } catch (IOException e) {
+            LOG.debug("looking for a starting server", e);
+        }
+    }
+
+    /** Identifies the process without a response from it, so that a hung server can be fenced. False if that needs a login. */
+    private boolean identifyBySocket(MysqlConnection connection) throws ProbeException {
+        ServerProcess current = monitor.server();
+        try {
+            int peerPid = connection.peerPid();
+            if (current != null && current.pid() == peerPid && current.exitReason() == null) {
+                return true;
+            }
+            if (SqlProcessLocator.isServer(peerPid)) {
+                attachByPid(peerPid);
+                return true;
+            }
+            if (current != null && current.isIndirect() && current.pollExit() == null) {
+                return true;
+            }
+            SqlProcessLocator.Listener listener = local.locator().findBySocket();
+            if (listener == null) {
+                return false;
+            }
+            attachByPid(listener.pid()).markIndirect(listener);
+            return true;
+        } catch (IOException e) {
+            disconnect();
+            throw ProbeException.rejected(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private void identifyByPidFile(MysqlConnection connection, long deadlineNanos) throws ProbeException {
+        try {
+            attachByPid(local.pidOf(connection, deadlineNanos)).markIndirect(null);
+        } catch (MysqlException e) {
+            throw toProbeException(e);
+        } catch (IOException e) {
+            throw ProbeException.loginRejected(ServerState.UNKNOWN, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private ServerProcess attachByPid(int pid) throws IOException, ProbeException {
+        ServerProcess current = monitor.server();
+        ServerProcess found = ServerProcess.of(pid);
+        if (current == null || !current.instance().equals(found.instance())) {
+            // The death of the previous process must be reported before the watch moves on.
+            local.exitHandler().recheck();
+            starting = serverWasAbsent || current != null;
+            attachProcess(found);
+            return found;
+        }
+        found.close();
+        if (current.exitReason() != null) {
+            throw ProbeException.connectionLost("its socket takes connections until its memory is freed");
+        }
+        return current;
+    }
+
+    private void attachProcess(ServerProcess process) {
+        monitor.attach(process);
+        probeListener.onNewProcess();
+        local.exitHandler().processWatch(process);
+    }
+
+    /** An activated socket queues connections during the server's startup and crash recovery, which must not count as hung. */
+    private ProbeException greetingFailure(MysqlException e) {
+        ServerProcess current = monitor.server();
+        return starting
+                        && e.kind() == MysqlException.Kind.NO_ANSWER
+                        && current != null
+                        && current.isIndirect()
+                        && current.pollExit() == null
+                        && !current.isStopped()
+                ? ProbeException.rejected(
+                        ServerState.STARTING, "process " + current.pid() + " does not accept connections yet")
+                : toProbeException(e);
+    }
+
+    private void login(MysqlConnection connection, long deadlineNanos) throws ProbeException {
+        try {
+            connection.login(deadlineNanos);
+            if (SqlDialect.ofVersion(connection.serverVersion()) != local.dialect()) {
+                throw MysqlException.rejected(
+                        0,
+                        settings.socket() + " leads to version " + connection.serverVersion() + " (must be "
+                                + local.dialect().capabilities().name() + "): check the engine setting");
+            }
+        } catch (MysqlException e) {
+            starting &= connection.serverVersion().isEmpty();
+            if (e.kind() != MysqlException.Kind.REFUSED) {
+                throw greetingFailure(e);
+            }
+            throw e.isTooManyConnections()
+                    ? ProbeException.loginRejected(ServerState.REFUSING, e.connectionLimitMessage())
+                    : ProbeException.loginRejected(
+                            ServerState.UNKNOWN,
+                            "the agent can't log in as " + settings.agent().user() + " (" + e.getMessage()
+                                    + "): check user and password in " + settings.credentialsFile()
+                                    + "; the account needs: " + local.grantSql());
+        }
+    }
+
+    @Override
+    public void send() throws ProbeException {
+        try {
+            Objects.requireNonNull(session).send(queries.probeSql());
+        } catch (MysqlException e) {
+            throw toProbeException(e);
+        }
+    }
+
+    @Override
+    public Observation read(long deadlineNanos) throws ProbeException {
+        ProbeResult probe;
+        try {
+            probe = queries.parseProbe(
+                    Objects.requireNonNull(session).await(deadlineNanos).get(0));
+        } catch (MysqlException e) {
+            throw toProbeException(e);
+        }
+        monitor.recordWritable(probe.writable());
+        return probeListener.onResponse(probe, deadlineNanos);
+    }
+
+    private ProbeException toProbeException(MysqlException e) {
+        return e.kind() == MysqlException.Kind.NO_ANSWER
+                ? ProbeException.timeout(String.valueOf(e.getMessage()))
+                : ProbeException.connectionLost("the agent's session ended: " + e.getMessage());
+    }
+
+    @Override
+    public void disconnect() {
+        MysqlConnection current = session;
+        session = null;
+        if (current != null) {
+            current.close();
+        }
+    }
+
+    @Override
+    public void recheckProcess() {
+        local.exitHandler().recheck();
+    }
+
+    @Override
+    public long sourceLastSeenMillis(Observation last) {
+        return last.source() == null ? -1 : probeListener.sourceLastSeenMillis();
+    }
+
+    @Override
+    public long extraTimeoutMillis() {
+        return probeListener.isStallExpected() ? EXPECTED_STALL_MILLIS : 0;
+    }
+}

@@ -1,0 +1,88 @@
+package org.haarbiter.agent.engine.mysql;
+
+import java.util.List;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.position.Position;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the workarounds for the known ways in which a primary stalls. For the probe thread, except for {@link #onPromoted}, {@link
+ * #onRequiredAcksSet} and {@link #close}.
+ */
+final class StallResolver implements AutoCloseable {
+    private final LocalServer local;
+    private final SemiSyncDriftDetector driftDetector;
+    private final BlockedWriteResolver writeResolver;
+    private final BlockedCloneResolver cloneResolver;
+    private final GlobalLockDetector lockDetector;
+
+    /** The remedy for a stuck binary log sender; null for MySQL, which doesn't have that fault. */
+    private final @Nullable StuckDumpThreadResolver dumpThreadResolver;
+
+    StallResolver(LocalServer local, BlockedWriteResolver writeResolver, SemiSyncDriftDetector driftDetector) {
+        this.local = local;
+        this.driftDetector = driftDetector;
+        this.writeResolver = writeResolver;
+        this.cloneResolver = new BlockedCloneResolver(
+                local.settings(), local.dialect(), local.connectionReset(), writeResolver, driftDetector);
+        this.lockDetector = new GlobalLockDetector(local.dialect().globalLockSql());
+        this.dumpThreadResolver =
+                local.dialect() == SqlDialect.MARIADB ? new StuckDumpThreadResolver(local.settings()) : null;
+    }
+
+    /** Starts watching for the first write after a promotion. */
+    void onPromoted() {
+        writeResolver.onPromoted();
+    }
+
+    /** Notes that, from now on, commits wait for as many acknowledgements as this agent has set. */
+    void onRequiredAcksSet() {
+        driftDetector.reset();
+        cloneResolver.cancelRestore();
+    }
+
+    /** Enables semi-sync again if a workaround has left it disabled. Call it before each query of the replication status. */
+    void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        cloneResolver.restoreSemiSync(connection, server, deadline);
+    }
+
+    /**
+     * Detects stalls of a writable server, and resolves them if the server is adopted.
+     *
+     * @param waitingMillis how long a commit has been waiting for an acknowledgement
+     * @param problems receives the stalls that were detected
+     */
+    void onWritable(
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            Position applied,
+            ReplicaStatus status,
+            long waitingMillis,
+            List<Problem> problems,
+            long deadline)
+            throws MysqlException {
+        if (local.isAdopted()) {
+            writeResolver.check(connection, server, applied, status, deadline);
+            cloneResolver.check(connection, server, status, waitingMillis, deadline);
+        }
+        lockDetector.check(connection, server, applied, status.semiSync().waitingCommits() > 0, deadline);
+        ProblemCollector.addIfAny(problems, writeResolver.problem(status));
+        ProblemCollector.addIfAny(problems, lockDetector.problem());
+        if (dumpThreadResolver != null && local.isAdopted()) {
+            dumpThreadResolver.check(connection, server, status, deadline);
+            ProblemCollector.addIfAny(problems, dumpThreadResolver.problem());
+        }
+    }
+
+    /** Releases the lock that a workaround may hold on a server that is no longer writable. */
+    void onReadOnly() {
+        cloneResolver.releaseLock();
+    }
+
+    @Override
+    public void close() {
+        cloneResolver.close();
+    }
+}
