@@ -3,7 +3,7 @@
 
 defaults:                           # of all groups of this file that don't say otherwise; may be left out
   durability: lossless              # lossless | bounded | available (docs/guarantees.md)
-  on-no-acknowledger: wait          # lossless, and nobody is left to acknowledge: wait | degrade | block
+  on-no-sync-replica: wait          # lossless, and nobody is left to acknowledge: wait | degrade | block
   priority: 5                       # when many must switch at once: 1 before all others to 9 after them
   drills: none                      # what hactl drill may do: none | switchover | kill (the primary's server)
 
@@ -14,6 +14,6 @@ groups:                             # by name; they must be adopted. Groups that
     max-lag-millis: 10000           # nobody is promoted by itself who lacks more than what was written in this time,
     max-lag-transactions: 0         # or more than so many transactions (of Redis bytes)
   search:
-    classes:                        # where it is given, these are all traffic classes of the group; {} for none
+    traffic-classes:                # where it is given, these are all traffic classes of the group; {} for none
       reports: {follow: replicas}   # primary | replicas
-      marketing: {pin: [search-3], fall-back: replicas}   # none | replicas | any
+      marketing: {pin: [search-3], fallback: replicas}    # none | replicas | any

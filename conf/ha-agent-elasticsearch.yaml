@@ -20,5 +20,5 @@ server:
   # checkpoint-index: ha-checkpoint # where the stream's consumer writes down how far it is
   # credentials-file: /etc/ha-arbiter/agent-credentials.yaml   # 'user:' and 'password:', where the cluster has security
   # ca-file: /etc/ha-arbiter/elasticsearch-ca.crt   # nodes speak HTTPS: who issues their certificates, which name the host of 'address'
-  # hung-millis: 1500               # a node that has answered nothing for so long hangs
-  # election-millis: 6000           # a cluster without an elected node for so long hangs
+  # probe-timeout-millis: 1500      # a node that has answered nothing for so long hangs
+  # election-timeout-millis: 6000   # a cluster without an elected node for so long hangs

@@ -23,8 +23,8 @@ server:
   #                                 # this agent can't be fenced; and needed where the server has pids of its own (a container)
   # data-directory: /var/lib/redis  # its 'dir', as the agent sees it. With an append-only file a small file is written there each
   #                                 # second, to see that the disk answers
-  # busy-millis: 10000              # a server that is at work and answers nothing for so long counts as hung
-  # disk-millis: 6000               # a small write that takes longer means that the disk hangs
+  # busy-timeout-millis: 10000      # a server that is at work and answers nothing for so long counts as hung
+  # disk-timeout-millis: 6000       # a small write that takes longer means that the disk hangs
   # tls:                            # the agent's connections to the server are encrypted
   #   certificate: /etc/ha-arbiter/redis-client.crt
   #   key: /etc/ha-arbiter/redis-client.key

@@ -25,19 +25,19 @@ server:
   replication-credentials-file: /etc/ha-arbiter/replication-credentials.yaml
   # replication-ca-file: /etc/mysql/ca.pem   # who signs the servers' certificates; the server and the agent read it. A replica then follows nobody else
   # replication-tls: disabled       # for connections to a source that the agent sets up anew; without it as the server has it
-  # busy-millis: 10000              # a server that is at work and answers nothing for so long counts as hung
-  # disk-millis: 6000               # a small write that takes longer means that the disk hangs
+  # busy-timeout-millis: 10000      # a server that is at work and answers nothing for so long counts as hung
+  # disk-timeout-millis: 6000       # a small write that takes longer means that the disk hangs
   # tools-directory: /opt/mysql/bin # where mysqlbinlog, or mariadb-binlog, mariadb-backup and mbstream are, before PATH
   # To rebuild a member whose history has parted (docs/getting-started.md). MySQL's ends by itself and needs at most the second:
   # stop-command: systemctl stop mariadb
   # start-command: systemctl start mariadb
   # manage-events: true             # enable scheduled events on a new primary; see docs/server-changes.md
-  # copy-port: 7404                 # MariaDB: where this agent hands out copies of its server, at the host of 'address'; the same
+  # backup-port: 7404               # MariaDB: where this agent hands out copies of its server, at the host of 'address'; the same
   #                                 # in the whole group
 
 # tls:                              # mutual TLS with the masters and the agents of the group; docs/security.md
 #   certificate: /etc/ha-arbiter/shard-0001-a.crt   # must name ha-arbiter://members-eu/agent/shard-0001/shard-0001-a
 #   key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are taken without a restart
 #   ca: /etc/ha-arbiter/ca.crt
-#   refused: /etc/ha-arbiter/refused
+#   revoked-serials-file: /etc/ha-arbiter/revoked-serials
 #   # agent-name, master-name, verify-host: as in ha-master.yaml

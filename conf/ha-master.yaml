@@ -14,31 +14,31 @@ masters:                            # every voting member, the same on each: 1, 
 # join: true                        # start empty and wait for 'hactl master add'
 
 data-directory: /var/lib/ha-arbiter/master/raft
-audit-file: /var/lib/ha-arbiter/master/switches.jsonl
+audit-file: /var/lib/ha-arbiter/master/audit.jsonl
 # backup:                           # scheduled backups of the masters' state; copy them to another host (docs/masters.md)
 #   directory: /var/lib/ha-arbiter/master/raft-backups
 #   interval-seconds: 3600          # 0 turns them off
 #   keep: 48
 
 durability: lossless                # lossless | bounded | available; of groups that are adopted from now on ('hactl group set' for others)
-# on-no-acknowledger: wait          # lossless, and nobody is left to acknowledge: wait | degrade (writes go on, no automatic switch) | block
-# no-acknowledger-millis: 10000     # how long commits may wait for acknowledgements before that
+# on-no-sync-replica: wait          # lossless, and nobody is left to acknowledge: wait | degrade (writes go on, no automatic switch) | block
+# sync-replica-timeout-millis: 10000 # how long commits may wait for acknowledgements before that
 # max-lag-millis: 5000              # bounded: nobody is promoted by itself who lacks more than what was written in this time,
 # max-lag-transactions: 0           # or more than so many transactions; 0 for any, but not both
 # redis:                            # Redis acknowledges without waiting for replicas, so its groups can only be bounded or available
 #   durability: bounded             # bounded: writes are refused while no replica is attached, and a failover loses at most
 #   max-lag-millis: 10000           # what was written in this time,
 #   max-lag-transactions: 0         # or so many bytes of the replication stream
-#   on-no-acknowledger: degrade     # no replica is attached: degrade (writes go on after no-acknowledger-millis) | wait (refused)
+#   on-no-sync-replica: degrade     # no replica is attached: degrade (writes go on after sync-replica-timeout-millis) | wait (refused)
 # elasticsearch:                    # groups of clusters, fed by a message stream
 #   durability: lossless            # nobody is promoted before it has applied the stream to its end
-# when-arbiter-lost: hold           # fence: without masters, primaries refuse writes from the end of their leases on
-# drain-millis: 5000                # how long a planned switch may keep a primary from writing
+# on-quorum-loss: peer-lease        # fence: without masters, primaries refuse writes from the end of their leases on
+# drain-timeout-millis: 5000        # how long a planned switch may keep a primary from writing
 
 # hooks:                            # executables that the leader runs beside switches (docs/hooks.md); the same on every master
 #   before: /etc/ha-arbiter/hooks/before-switch   # before a planned switch, which waits for it; as a failover begins
 #   after: /etc/ha-arbiter/hooks/after-switch     # once the new primary takes writes, or the switch was given up
-#   limit-millis: 10000             # then it is killed
+#   timeout-millis: 10000           # then it is killed
 #   veto: true                      # a planned switch isn't made where 'before' fails
 #   failover-wait-millis: 0         # the longest that a failover waits for 'before', at most 1000; 0: not at all
 
@@ -51,7 +51,7 @@ durability: lossless                # lossless | bounded | available; of groups 
 #     NAME: {masters: ["10.0.1.12:7301", "10.0.2.12:7301", "10.0.3.12:7301"]}
 
 timing:
-  profile: normal                   # fast (one LAN, processors to spare) | normal | wide (between regions); the same on agents and masters
+  profile: normal                   # fast (one LAN, processors to spare) | normal | wan (between regions); the same on agents and masters
 
 dns:                                # leave the section out where the arbiter keeps no DNS; docs/dns.md
   # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | powerdns-api | zone-file
@@ -64,8 +64,8 @@ dns:                                # leave the section out where the arbiter ke
   # read-name: "{group}-ro"         # holds the healthy replicas' addresses
   # ttl-seconds: 1
   # read-max-lag-millis: 10000
-  # limit-millis: 1000              # the longest that an update or a read-back may take
-  # verify-millis: 30000            # how often served names are read back again
+  # timeout-millis: 1000            # the longest that an update or a read-back may take
+  # verify-interval-millis: 30000   # how often served names are read back again
 
 # dns:                              # provider powerdns-api has these in the stead of update-server, key-file and algorithm
 #   provider: powerdns-api          # PowerDNS by its HTTP API, which can't hold off an older epoch that comes at the same moment
@@ -83,7 +83,7 @@ dns:                                # leave the section out where the arbiter ke
 #   format: zone                    # zone (records) | hosts (ADDRESS NAME)
 #   soa: "ns1.db.example. hostmaster.db.example." # format zone: an SOA record first, whose serial number grows
 #   reload-command: rndc reload db.example        # after each change, without a shell
-#   reload-limit-millis: 2000
+#   reload-timeout-millis: 2000
 #   authoritative-servers: ["10.0.9.53:53"]       # read back besides the file; may be left out
 
 # dns:                              # instead of that: the masters answer for the zone themselves (docs/dns-server.md)
@@ -103,7 +103,7 @@ dns:                                # leave the section out where the arbiter ke
 #   certificate: /etc/ha-arbiter/m1.crt   # renewed files are taken without a restart
 #   key: /etc/ha-arbiter/m1.key
 #   ca: /etc/ha-arbiter/ca.crt
-#   refused: /etc/ha-arbiter/refused   # serial numbers of certificates that count no more, one a line; may be empty
+#   revoked-serials-file: /etc/ha-arbiter/revoked-serials # serial numbers of certificates that count no more, one a line; may be empty
 #   # master-name: "ha-arbiter://{cluster}/master/{name}"          # which name in a certificate makes a master,
 #   # agent-name: "ha-arbiter://{cluster}/agent/{group}/{member}"  # and which the agent of a member; the same on masters and agents
 #   verify-host: true
@@ -112,4 +112,4 @@ dns:                                # leave the section out where the arbiter ke
 #                                   # reaches the port may do all
 #   certificates: {alice: admin, "OU=dba": operator, prometheus: viewer}   # by a name in the certificate, or its unit
 #   tokens-file: /etc/ha-arbiter/tokens   # lines of NAME ROLE SHA256-OF-TOKEN, readable by its owner only; changes count at once
-#   open-metrics: false             # true: /metrics is for everybody, as /health and /leader always are
+#   anonymous-metrics: false        # true: /metrics is for everybody, as /health and /leader always are

@@ -1,7 +1,7 @@
 # The member data path over 1,000 groups in two centres: member --config member-fleet.yaml serve (docs/member.md)
 
 listen: "10.0.1.80:8080"
-names: [members.example]            # by which clients ask, beside addresses
+allowed-hosts: [members.example]    # by which clients ask, beside addresses
 credentials-file: member-credentials.yaml
 ca-file: ca.crt                     # who issued the certificates of the groups' servers
 connections: 4                      # to each group, at most: 20 requests a second need less than one
@@ -14,7 +14,7 @@ series:                             # groups whose names differ by a number, 000
   port: 3306
   schemas: 1                        # in each group: member_0
 
-centre: north
+site: north
 caches:
   north: {sentinels: ["10.0.1.11:26379", "10.0.2.11:26379", "10.0.3.11:26379"], group: cache-north, credentials-file: cache-credentials.yaml}
   south: {sentinels: ["10.0.1.11:26379", "10.0.2.11:26379", "10.0.3.11:26379"], group: cache-south, credentials-file: cache-credentials.yaml}
@@ -30,8 +30,8 @@ search:
     south: {nodes: ["10.0.2.31:9200", "10.0.2.32:9200"]}
     market: {nodes: ["10.0.1.41:9200"]}
 
-limits: {all: 20000, others: 100, one: 20}    # requests a second: of everybody, of callers that aren't named below, for one member or account
-audit: {most-accounts: 10, most-former-members: 2}   # reported: a member with more accounts, an account that more members gave up in 30 days
+rate-limits: {total: 20000, other-callers: 100, per-subject: 20} # requests a second: of everybody, of callers that aren't named below, for one member or account
+audit: {max-accounts: 10, max-former-members: 2}     # reported: a member with more accounts, an account that more members gave up in 30 days
 callers:                            # by the header Caller
   orders: {rate: 15000}
   marketing: {rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', and hurt nobody

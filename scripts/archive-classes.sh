@@ -73,8 +73,8 @@ masters:
   m2: {raft: "127.0.0.1:$((port + 3))", agents: "127.0.0.1:$((port + 4))", admin: "127.0.0.1:$((port + 5))"}
   m3: {raft: "127.0.0.1:$((port + 6))", agents: "127.0.0.1:$((port + 7))", admin: "127.0.0.1:$((port + 8))"}
 data-directory: $work/m$i/raft
-audit-file: $work/m$i/switches.jsonl
-tls: {certificate: $certs/master-m$i.crt, key: $certs/master-m$i.key, ca: $certs/ca.crt, refused: $certs/refused}
+audit-file: $work/m$i/audit.jsonl
+tls: {certificate: $certs/master-m$i.crt, key: $certs/master-m$i.key, ca: $certs/ca.crt, revoked-serials-file: $certs/revoked-serials}
 access: {certificates: {viewer: viewer}}
 YAML
   done

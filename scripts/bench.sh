@@ -7,20 +7,20 @@ usage() {
   cat <<'EOF'
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|switchover] [--client dns|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
-                                 [--profile fast|normal|wide] [--warm] [--nodes N] [--own-dns] [--peer sentinel|script] [--watchers N] [--json]
-       scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wide] [--json]
-       scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wide] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
+                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--own-dns] [--peer sentinel|script] [--watchers N] [--json]
+       scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
+       scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--story NAME]... [--engine mysql|mariadb|redis]
-                               [--profile fast|normal|wide] | --list
-       scripts/bench.sh load [--seconds N] [--profile fast,normal,wide] [--groups 1,4,12] [--engine mysql|mariadb|redis]
+                               [--profile fast|normal|wan] | --list
+       scripts/bench.sh load [--seconds N] [--profile fast,normal,wan] [--groups 1,4,12] [--engine mysql|mariadb|redis]
                              [--neighbours redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--pause SECONDS] [--work DIRECTORY] [--json]
-       scripts/bench.sh site [--groups N] [--profile fast|normal|wide] [--json]
+       scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
        scripts/bench.sh storm [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
        scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--picture FILE] [FLEET OPTION]...
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
-       scripts/bench.sh names [--runs N] [--profile fast|normal|wide] [--json]
+       scripts/bench.sh names [--runs N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
@@ -57,7 +57,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              second, and loses a site with the leader. Prints the outages; ends with 1 after a needless switch or two leases at once.
              With --sentinel, Redis Sentinel keeps so many groups of real Redis servers instead, and gets the kills
   growth     measures one master with fleets of several sizes, and prints a table
-             FLEET OPTIONs: --profile fast|normal|wide; --heartbeat-millis N where this machine can't send the profile's
+             FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N where this machine can't send the profile's
   dns        puts dnsperf on the embedded DNS server, BIND, Knot and PowerDNS in turn, each with the same zone (default 4,000 names),
              and prints queries a second, processor time a query, and latency at a fixed rate. With --conformance it sends proper,
              improper and random packets instead, lets a real BIND and a real Knot copy the zone, prints PASS or FAIL a line, and

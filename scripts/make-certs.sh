@@ -116,7 +116,7 @@ issue() {
 }
 
 # Masters and agents need it before a certificate is stolen: it may be empty, but not missing.
-[[ -e $dir/refused ]] || install -m 644 /dev/null "$dir/refused"
+[[ -e $dir/revoked-serials ]] || install -m 644 /dev/null "$dir/revoked-serials"
 
 if [[ -n $cluster ]]; then
     named --cluster "$cluster"
@@ -136,7 +136,7 @@ case ${1-} in
 The authority is $dir/ca.crt. Next:
   - '$0 --dir $dir master NAME HOST' for each master, 'agent GROUP MEMBER HOST' for each
     agent, 'person NAME' for each who uses hactl
-  - copy ca.crt and refused, which locks out stolen certificates, to every host
+  - copy ca.crt and revoked-serials, which locks out stolen certificates, to every host
   - copy ca.key to none: whoever has it can be anybody. Keep it off line.
 NEXT
         ;;
@@ -148,7 +148,7 @@ NEXT
         issue "master-$2" "/CN=$2" "URI:ha-arbiter://$cluster/master/$2$names" serverAuth,clientAuth
         cat <<NEXT
 Next: on that master's host, readable by the user ha-master runs as (the key by nobody else):
-  tls: {certificate: .../master-$2.crt, key: .../master-$2.key, ca: .../ca.crt, refused: .../refused}
+  tls: {certificate: .../master-$2.crt, key: .../master-$2.key, ca: .../ca.crt, revoked-serials-file: .../revoked-serials}
 NEXT
         ;;
     agent)
@@ -160,7 +160,7 @@ NEXT
         issue "agent-$2-$3" "/CN=$3" "URI:ha-arbiter://$cluster/agent/$2/$3$names" serverAuth,clientAuth
         cat <<NEXT
 Next: on that agent's host, readable by the user ha-agent runs as (the key by nobody else):
-  tls: {certificate: .../agent-$2-$3.crt, key: .../agent-$2-$3.key, ca: .../ca.crt, refused: .../refused}
+  tls: {certificate: .../agent-$2-$3.crt, key: .../agent-$2-$3.key, ca: .../ca.crt, revoked-serials-file: .../revoked-serials}
 NEXT
         ;;
     server)

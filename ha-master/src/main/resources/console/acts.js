@@ -90,7 +90,7 @@ export const ACTS = {
     fields: {name: {label: 'Name'}, target: {label: 'Leads to', of: ['replicas', 'primary', 'members']}, pins: {label: 'With members: their names, with commas', optional: true},
       fallback: {label: 'With members: while none of them is well', of: ['none', 'replicas', 'any']}},
     more: (_, {name, target, pins, fallback}) => ({trafficClass: {name, target, pins: target === 'members' ? list(pins, ',') : [], fallback: target === 'members' ? fallback : ''}}),
-    hactl: (about, {name, target, pins, fallback}) => ['class', 'set', about.group, name, ...target === 'members' ? ['--pin', list(pins, ',').join(), '--fall-back', fallback] : ['--follow', target]]},
+    hactl: (about, {name, target, pins, fallback}) => ['class', 'set', about.group, name, ...target === 'members' ? ['--pin', list(pins, ',').join(), '--fallback', fallback] : ['--follow', target]]},
   'remove-traffic-class': {title: 'Remove the class', does: 'Its name leaves the DNS. Clients that still use it find no server.', typed: true,
     more: about => ({trafficClass: {name: about.name, target: '', pins: [], fallback: ''}}), hactl: about => ['class', 'remove', about.group, about.name]},
   'remove-member': {title: 'Remove', does: 'The arbiter forgets a replica that is gone for good.', typed: true, hactl: plain('member', 'remove')},

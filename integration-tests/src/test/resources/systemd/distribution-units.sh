@@ -222,7 +222,7 @@ name: m1
 masters:
   m1: {raft: "127.0.0.1:7101", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}
 data-directory: /var/lib/ha-arbiter/master/raft
-audit-file: /var/lib/ha-arbiter/master/switches.jsonl
+audit-file: /var/lib/ha-arbiter/master/audit.jsonl
 durability: available
 timing: $timing
 YAML

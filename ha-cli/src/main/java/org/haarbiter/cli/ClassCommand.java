@@ -63,7 +63,7 @@ final class ClassCommand extends ParentCommand {
         private Rule rule = new Rule();
 
         @Option(
-                names = "--fall-back",
+                names = "--fallback",
                 paramLabel = "WORD",
                 description = {
                     "With --pin, while none of the members is well. none (if not given): the name stays, so that its clients wait and hurt"
@@ -78,7 +78,7 @@ final class ClassCommand extends ParentCommand {
             if (rule.follow != null && fallback != null) {
                 throw new CliException(
                         ExitCode.USAGE,
-                        "--fall-back: " + fallback + " (only with --pin: what else could it fall back from?)");
+                        "--fallback: " + fallback + " (only with --pin: what else could it fall back from?)");
             }
             TrafficClassSpec spec = new TrafficClassSpec(
                     name,

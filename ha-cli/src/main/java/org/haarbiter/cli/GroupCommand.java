@@ -103,7 +103,7 @@ final class GroupCommand extends ParentCommand {
                 throw new CliException(
                         ExitCode.USAGE,
                         "nothing to change: give --durability, --max-lag-millis, --max-lag-transactions,"
-                                + " --on-no-acknowledger, --priority or --drills");
+                                + " --on-no-sync-replica, --priority or --drills");
             }
             send(client, new AdminCommand.SetPolicy(group, patch, user(), reason()));
             return ExitCode.OK;

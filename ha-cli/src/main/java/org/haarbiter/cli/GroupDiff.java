@@ -52,7 +52,7 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                         currentPolicy.maxLagTransactions(),
                         desiredPolicy.maxLagTransactions()),
                 diffField(
-                        lines, "on-no-acknowledger", currentPolicy.onNoSyncReplica(), desiredPolicy.onNoSyncReplica()),
+                        lines, "on-no-sync-replica", currentPolicy.onNoSyncReplica(), desiredPolicy.onNoSyncReplica()),
                 diffField(lines, "priority", currentPolicy.priority(), desiredPolicy.priority()),
                 diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()));
         List<TrafficClassSpec> upserted = new ArrayList<>();

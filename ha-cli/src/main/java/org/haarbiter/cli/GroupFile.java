@@ -93,7 +93,7 @@ final class GroupFile {
         putIfNotNull(group, "durability", policy.durability());
         putIfNotNull(group, "max-lag-millis", policy.maxLagMillis());
         putIfNotNull(group, "max-lag-transactions", policy.maxLagTransactions());
-        putIfNotNull(group, "on-no-acknowledger", policy.onNoSyncReplica());
+        putIfNotNull(group, "on-no-sync-replica", policy.onNoSyncReplica());
         putIfNotNull(group, "priority", policy.priority());
         putIfNotNull(group, "drills", policy.drills());
         Map<String, Object> classes = new LinkedHashMap<>();
@@ -102,9 +102,9 @@ final class GroupFile {
                     spec.name(),
                     spec.pins().isEmpty()
                             ? Map.of("follow", spec.target())
-                            : new TreeMap<>(Map.of("pin", spec.pins(), "fall-back", spec.fallback())));
+                            : new TreeMap<>(Map.of("pin", spec.pins(), "fallback", spec.fallback())));
         }
-        group.put("classes", classes);
+        group.put("traffic-classes", classes);
         return YamlText.of(Map.of("groups", Map.of(name, group)));
     }
 
@@ -132,7 +132,7 @@ final class GroupFile {
                 "durability",
                 "bounded",
                 "needs max-lag-millis, max-lag-transactions or both, greater than 0");
-        return new GroupSettings(policy, section.has("classes") ? classes(section) : null);
+        return new GroupSettings(policy, section.has("traffic-classes") ? classes(section) : null);
     }
 
     /** True if the group may have a lag limit. A limit that isn't given stays unchanged, so it may be set already. */
@@ -149,8 +149,8 @@ final class GroupFile {
                         : defaults.durability(),
                 number(section, "max-lag-millis", defaults.maxLagMillis()),
                 number(section, "max-lag-transactions", defaults.maxLagTransactions()),
-                section.has("on-no-acknowledger")
-                        ? lowerCaseName(section.oneOf("on-no-acknowledger", OnNoSyncReplica.class))
+                section.has("on-no-sync-replica")
+                        ? lowerCaseName(section.oneOf("on-no-sync-replica", OnNoSyncReplica.class))
                         : defaults.onNoSyncReplica(),
                 section.has("priority")
                         ? Long.valueOf(section.longAt("priority", 1, LOWEST_PRIORITY))
@@ -165,7 +165,7 @@ final class GroupFile {
     private static List<TrafficClassSpec> classes(SettingsSection section) {
         TreeMap<String, TrafficClassSpec> classes = new TreeMap<>();
         for (Map.Entry<String, SettingsSection> entry :
-                section.sectionMap("classes").entrySet()) {
+                section.sectionMap("traffic-classes").entrySet()) {
             classes.put(entry.getKey(), trafficClass(entry.getKey(), entry.getValue()));
         }
         return List.copyOf(classes.values());
@@ -175,9 +175,9 @@ final class GroupFile {
         boolean pinned = section.has("pin");
         if (!pinned) {
             section.check(
-                    !section.has("fall-back"),
-                    "fall-back",
-                    section.string("fall-back", ""),
+                    !section.has("fallback"),
+                    "fallback",
+                    section.string("fallback", ""),
                     "only with pin: what else could it fall back from?");
             return new TrafficClassSpec(
                     name,
@@ -196,7 +196,7 @@ final class GroupFile {
                 section.strings("pin", 1, 64, SettingsSection.NAME, MEMBER).stream()
                         .sorted()
                         .toList(),
-                lowerCaseName(section.oneOf("fall-back", Fallback.NONE)));
+                lowerCaseName(section.oneOf("fallback", Fallback.NONE)));
     }
 
     private static String lowerCaseName(Enum<?> constant) {

@@ -153,7 +153,7 @@ final class ImportCommand extends ParentCommand {
         }
 
         private void validateOptions() throws CliException {
-            List<String> profiles = List.of("fast", "normal", "wide");
+            List<String> profiles = List.of("fast", "normal", "wan");
             if (profile != null && !profiles.contains(profile)) {
                 throw new CliException(
                         ExitCode.USAGE,

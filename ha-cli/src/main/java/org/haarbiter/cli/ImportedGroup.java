@@ -127,7 +127,7 @@ record ImportedGroup(
 
     /** The profile whose silence is nearest to the given time, by ratio. Of two equally near profiles, the slower one wins. */
     static Timing.Profile nearestProfile(long downAfterMillis) {
-        Timing.Profile nearest = Timing.Profile.WIDE;
+        Timing.Profile nearest = Timing.Profile.WAN;
         for (Timing.Profile profile : List.of(Timing.Profile.NORMAL, Timing.Profile.FAST)) {
             if (distance(profile, downAfterMillis) < distance(nearest, downAfterMillis)) {
                 nearest = profile;
@@ -151,7 +151,8 @@ record ImportedGroup(
         settings.add(new SettingMapping(
                 "down-after-milliseconds",
                 Long.toString(group.downAfterMillis()),
-                "timing profile " + profileName(profile) + " (silence-millis " + timing.heartbeatTimeoutMillis()
+                "timing profile " + profileName(profile) + " (heartbeat-timeout-millis "
+                        + timing.heartbeatTimeoutMillis()
                         + "), of the masters and of all agents: a primary that falls silent is replaced "
                         + failoverMillis
                         + " ms after it was last heard, when its permission to write has surely ended; one whose process"
@@ -168,8 +169,8 @@ record ImportedGroup(
         settings.add(new SettingMapping(
                 "failover-timeout",
                 Long.toString(group.failoverTimeoutMillis()),
-                "nothing: a failover isn't given up. How long a group waits before its next one: 'repeated-failover:' in"
-                        + " the masters' settings; how long a planned switch may take: 'drain-millis'"));
+                "nothing: a failover isn't given up. How long a group waits before its next one: 'failover-cooldown:' in"
+                        + " the masters' settings; how long a planned switch may take: 'drain-timeout-millis'"));
         if (!group.notificationScript().isEmpty()) {
             settings.add(new SettingMapping(
                     "notification-script",
@@ -342,7 +343,7 @@ record ImportedGroup(
         appendSetting(text, "durability", policy.durability());
         appendSetting(text, "max-lag-millis", policy.maxLagMillis());
         appendSetting(text, "max-lag-transactions", policy.maxLagTransactions());
-        appendSetting(text, "on-no-acknowledger", policy.onNoSyncReplica());
+        appendSetting(text, "on-no-sync-replica", policy.onNoSyncReplica());
         appendSetting(text, "priority", policy.priority());
         appendSetting(text, "drills", policy.drills());
         text.append("# what isn't said is as the section 'redis:' of the masters' settings has it\n");

@@ -110,7 +110,7 @@ final class MasterCommand extends ParentCommand {
                         + ", and lock out its certificate, which still is a master's: on the other"
                         + " masters and all agents");
                 out().println(
-                                "  openssl x509 -noout -serial -in MASTER.crt >>FILE   (FILE: 'tls: {refused: FILE}' in their settings)");
+                                "  openssl x509 -noout -serial -in MASTER.crt >>FILE   (FILE: 'tls: {revoked-serials-file: FILE}' in their settings)");
             }
             return ExitCode.OK;
         }

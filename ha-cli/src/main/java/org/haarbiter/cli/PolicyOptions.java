@@ -29,7 +29,7 @@ final class PolicyOptions {
     private @Nullable Long maxLagTransactions;
 
     @Option(
-            names = "--on-no-acknowledger",
+            names = "--on-no-sync-replica",
             paramLabel = "WORD",
             description = {
                 "With lossless, when no replica is left to acknowledge. wait: writes wait for one, unless the primary refuses"

@@ -53,9 +53,9 @@ class GroupApplyTest {
                     durability: bounded
                     max-lag-millis: 5000
                     priority: 1
-                    classes:
+                    traffic-classes:
                       reports: {follow: replicas}
-                      marketing: {pin: [db-3], fall-back: any}
+                      marketing: {pin: [db-3], fallback: any}
                   items:
                 """);
 
@@ -99,7 +99,7 @@ class GroupApplyTest {
     void removesTrafficClassesMissingFromFile() throws IOException {
         hactl("class", "set", "orders", "old", "--follow", "replicas", REASON);
         String withoutClasses = file("silent.yaml", "groups: {orders: {priority: 5}}");
-        String otherClasses = file("none.yaml", "groups: {orders: {classes: {new: {follow: primary}}}}");
+        String otherClasses = file("none.yaml", "groups: {orders: {traffic-classes: {new: {follow: primary}}}}");
 
         assertThat(hactl("group", "apply", "-f", withoutClasses, REASON).out()).contains("0 changed");
         assertThat(hactl("group", "apply", "-f", otherClasses, REASON).out())
@@ -116,9 +116,9 @@ class GroupApplyTest {
                   orders: {durability: safe, prioriti: 1}
                   items:
                     priority: 10
-                    classes:
+                    traffic-classes:
                       m: {follow: replicas, pin: [db-1]}
-                      n: {follow: primary, fall-back: any}
+                      n: {follow: primary, fallback: any}
                 """);
         Files.writeString(files.resolve("b.yaml"), """
                 groups:
@@ -133,8 +133,9 @@ class GroupApplyTest {
                 .contains("a.yaml:2: groups.orders.durability: safe (must be one of lossless, bounded, available)")
                 .contains("a.yaml:2: groups.orders.prioriti: unknown (did you mean priority?)")
                 .contains("a.yaml:4: groups.items.priority: 10 (must be 1 to 9)")
-                .contains("a.yaml:6: groups.items.classes.m.follow: replicas (must not stand beside pin: one of both)")
-                .contains("a.yaml:7: groups.items.classes.n.fall-back: any (only with pin")
+                .contains(
+                        "a.yaml:6: groups.items.traffic-classes.m.follow: replicas (must not stand beside pin: one of both)")
+                .contains("a.yaml:7: groups.items.traffic-classes.n.fallback: any (only with pin")
                 .contains("b.yaml:3: groups.accounts_: 'accounts_' (must not contain '_'")
                 .contains("b.yaml:3: groups.accounts_.durability: bounded (needs max-lag-millis");
         assertThat(hactl("log").out()).doesNotContain("policy-changed");
@@ -195,13 +196,13 @@ class GroupApplyTest {
 
     @Test
     void editAppliesSavedSettings() throws IOException {
-        hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "any", REASON);
+        hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "any", REASON);
 
         HactlResult unchanged = edit("true");
         assertThat(unchanged.code()).as(unchanged.err()).isZero();
         assertThat(unchanged.out()).isEqualTo("1 group(s): 0 changed, 1 were so already\n");
 
-        HactlResult changed = edit("sed -i -e 's/priority: 5/priority: 2/' -e 's/fall-back: any/fall-back: none/'");
+        HactlResult changed = edit("sed -i -e 's/priority: 5/priority: 2/' -e 's/fallback: any/fallback: none/'");
         assertThat(changed.code()).as(changed.err()).isZero();
         assertThat(changed.out())
                 .contains(

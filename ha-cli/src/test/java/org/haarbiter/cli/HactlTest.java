@@ -682,7 +682,7 @@ class HactlTest {
     void groupPriorityMustBeInRange() {
         assertThat(hactl("group", "set", "orders", REASON).err()).contains("nothing to change: give --durability");
         HactlResult set = hactl("group", "set", "orders", "--priority", "1", REASON);
-        assertThat(set.out()).contains("wait, priority 1 (before: lossless, on-no-acknowledger wait)");
+        assertThat(set.out()).contains("wait, priority 1 (before: lossless, on-no-sync-replica wait)");
         HactlResult outOfRange = hactl("group", "set", "orders", "--priority", "10", REASON);
         assertThat(outOfRange.code()).isEqualTo(1);
         assertThat(outOfRange.err()).contains("priority is 10 (must be 1, switched first, to 9, switched last)");
@@ -692,7 +692,7 @@ class HactlTest {
     @Test
     void trafficClassHasOwnDnsName() {
         HactlResult set =
-                hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "replicas", REASON);
+                hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "replicas", REASON);
         assertThat(set.out())
                 .contains("traffic class 'marketing' of group 'orders': pinned to db-3, falls back to replicas");
         assertThat(hactl("group", "show", "orders").out())
@@ -761,7 +761,7 @@ class HactlTest {
         assertThat(hactl("class", "set", "orders", "marketing", "--follow", "clients", REASON)
                         .err())
                 .contains("target: 'clients' (must be one of primary, replicas, members)");
-        assertThat(hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fall-back", "all", REASON)
+        assertThat(hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "all", REASON)
                         .err())
                 .contains("fallback: 'all' (must be one of none, replicas, any)");
         assertThat(hactl("class", "set", "orders", "for_sale", "--pin", "db-3", REASON)
@@ -772,7 +772,7 @@ class HactlTest {
                 .contains("a pinned name needs a member at least");
         assertThat(hactl("class", "remove", "orders", "marketing", REASON).err())
                 .contains("group 'orders' has no traffic class 'marketing'");
-        assertThat(hactl("class", "set", "orders", "marketing", "--follow", "primary", "--fall-back", "any", REASON)
+        assertThat(hactl("class", "set", "orders", "marketing", "--follow", "primary", "--fallback", "any", REASON)
                         .code())
                 .isEqualTo(2);
         assertThat(hactl("class", "set", "orders", "marketing", REASON).code()).isEqualTo(2);

@@ -86,7 +86,7 @@ class ImportSentinelTest {
                 .containsPattern("127.0.9.1:6379 +primary +up +-")
                 .containsPattern("127.0.9.2:6379 +replica +up +100")
                 .containsPattern("127.0.9.3:6379 +replica +up +0 \\(never promoted\\)")
-                .contains("down-after-milliseconds 1000: timing profile normal (silence-millis 1500)")
+                .contains("down-after-milliseconds 1000: timing profile normal (heartbeat-timeout-millis 1500)")
                 .contains("quorum 2: nothing: a majority of the masters decides")
                 .contains("parallel-syncs 1: nothing")
                 .contains("failover-timeout 60000: nothing")
@@ -201,7 +201,7 @@ class ImportSentinelTest {
                     .containsPattern("IMPORT_SENTINELS_DISAGREE 127.0.0.1:1: .*the connection is refused")
                     .contains("notification-script /etc/tell.sh: nothing runs a script")
                     .contains("IMPORT_NO_CANDIDATE alone: ")
-                    .contains("down-after-milliseconds 30000: timing profile wide")
+                    .contains("down-after-milliseconds 30000: timing profile wan")
                     .contains("redis-cli -h 127.0.0.1 -p 1 SENTINEL REMOVE cache");
         }
     }
@@ -409,9 +409,9 @@ class ImportSentinelTest {
         "1000, NORMAL",
         "1500, NORMAL",
         "2900, NORMAL",
-        "3000, WIDE",
-        "5000, WIDE",
-        "30000, WIDE"
+        "3000, WAN",
+        "5000, WAN",
+        "30000, WAN"
     })
     void selectsProfileWithNearestHeartbeatTimeout(long downAfterMillis, Timing.Profile profile) {
         assertThat(ImportedGroup.nearestProfile(downAfterMillis)).isEqualTo(profile);

@@ -91,7 +91,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
             50,
             new Timeouts.Waits(5_000, 0, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
-            QuorumLossPolicy.HOLD,
+            QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(1_500),
             FailoverCooldown.DEFAULTS,
             10_000,

@@ -110,7 +110,7 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(
             names = "--profile",
             converter = LoadBench.ProfileConverter.class,
-            description = "timing profile: fast, normal or wide (default: normal)")
+            description = "timing profile: fast, normal or wan (default: normal)")
     private Timing.Profile profile = Timing.Profile.NORMAL;
 
     @Option(

@@ -45,7 +45,7 @@ public final class IdleBench implements Callable<Integer> {
 
     @Option(
             names = "--profile",
-            paramLabel = "fast|normal|wide",
+            paramLabel = "fast|normal|wan",
             description = "timing profile (default: ${DEFAULT-VALUE})")
     private String profile = "normal";
 

@@ -43,7 +43,7 @@ public final class LoadBench implements Callable<Integer> {
             names = "--profile",
             split = ",",
             converter = ProfileConverter.class,
-            description = "fast, normal, wide (default: normal)")
+            description = "fast, normal, wan (default: normal)")
     private List<Timing.Profile> profiles = List.of(Timing.Profile.NORMAL);
 
     @Option(names = "--groups", split = ",", description = "how many groups share the machine (default: 1,4,12)")

@@ -96,7 +96,7 @@ public final class Simulation {
                         // Without a log that is lossless nothing else would stop a server whose agent is gone.
                         !lossless || random.percent(30),
                         initialAcks,
-                        random.percent(90) ? QuorumLossPolicy.HOLD : QuorumLossPolicy.FENCE,
+                        random.percent(90) ? QuorumLossPolicy.PEER_LEASE : QuorumLossPolicy.FENCE,
                         groups,
                         ExtraFaults.PROBES.injectedBy(seed)),
                 random.split("world"),

@@ -85,7 +85,7 @@ class HooksTest {
         arbiter.await("the veto", () -> eventMessages("preparation-ended").size() == 1);
         assertThat(eventMessages("preparation-ended").get(0))
                 .contains("a stays primary", "vetoed", "ended with exit code 3", "the backup runs");
-        arbiter.await("the hook after it", () -> lines("after.txt").contains("HA_OUTCOME=given-up"));
+        arbiter.await("the hook after it", () -> lines("after.txt").contains("HA_OUTCOME=aborted"));
         Files.delete(directory.resolve("no"));
         Files.delete(directory.resolve("after.txt"));
         promote("c");
@@ -98,7 +98,7 @@ class HooksTest {
                         "HA_EPOCH=2",
                         "HA_OLD_PRIMARY=a",
                         "HA_NEW_PRIMARY=c",
-                        "HA_BY=me@here",
+                        "HA_ACTOR=me@here",
                         "HA_REASON=rehearsal; echo $(id)",
                         "HA_OUTCOME=");
         assertThat(lines("after.txt"))

@@ -103,14 +103,14 @@ final class MemoryArbiter implements AutoCloseable {
                 false,
                 new MasterSettings.Storage(
                         home.resolve("raft"),
-                        home.resolve("switches.jsonl"),
+                        home.resolve("audit.jsonl"),
                         1_000,
                         new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
                 timing,
                 new MasterSettings.DecisionSettings(
                         DefaultPolicies.of(Policy.LOSSLESS),
                         10_000,
-                        QuorumLossPolicy.HOLD,
+                        QuorumLossPolicy.PEER_LEASE,
                         5_000,
                         2 * timing.heartbeatTimeoutMillis(),
                         MassFailureSettings.defaults(timing.heartbeatTimeoutMillis()),

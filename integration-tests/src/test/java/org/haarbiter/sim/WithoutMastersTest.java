@@ -29,7 +29,7 @@ class WithoutMastersTest {
     })
     void writesContinueUnderPeerLease(PositionKind kind, Durability durability, int members) {
         for (int seed = 1; seed <= 20; seed++) {
-            World world = startWorld(seed, kind, durability, members, QuorumLossPolicy.HOLD);
+            World world = startWorld(seed, kind, durability, members, QuorumLossPolicy.PEER_LEASE);
             SimGroup group = world.groups.get(0);
             settle(world, group, true);
             world.masters.forEach(master -> master.stop("killed"));
@@ -51,15 +51,15 @@ class WithoutMastersTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"HOLD", "FENCE"})
+    @CsvSource({"PEER_LEASE", "FENCE"})
     void primaryIsFencedIfPeerIsUnreachableOrPolicyIsFence(QuorumLossPolicy policy) {
         for (int seed = 1; seed <= 20; seed++) {
             World world = startWorld(seed, PositionKind.MYSQL_GTID, Durability.AVAILABLE, 3, policy);
             SimGroup group = world.groups.get(0);
-            settle(world, group, policy == QuorumLossPolicy.HOLD);
+            settle(world, group, policy == QuorumLossPolicy.PEER_LEASE);
             SimServer primary = primary(world, group);
             world.masters.forEach(master -> master.stop("killed"));
-            if (policy == QuorumLossPolicy.HOLD) {
+            if (policy == QuorumLossPolicy.PEER_LEASE) {
                 SimServer partitionedPeer = group.servers.get(group.servers.get(0) == primary ? 1 : 0);
                 world.network.cut(partitionedPeer.name, primary.name, false);
             }
@@ -69,7 +69,7 @@ class WithoutMastersTest {
             run(world, world.eventQueue.now() + 3 * SECOND);
             assertThat(primary.probe().writable())
                     .as("it opens again where all its peers permit it, seed %s", seed)
-                    .isEqualTo(policy == QuorumLossPolicy.HOLD);
+                    .isEqualTo(policy == QuorumLossPolicy.PEER_LEASE);
         }
     }
 

@@ -42,7 +42,7 @@ class BadInputIT {
                 masters:
                   m1: {raft: "127.0.0.1:70000", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}
                 data-directory: raft
-                audit-file: switches.jsonl
+                audit-file: audit.jsonl
                 durability: perhaps
                 drain-milis: 5000
                 timing: {profile: quick}

@@ -110,8 +110,8 @@ class ConsoleCommandsIT {
                     "ip:" + LoopbackMasters.host(i) + ",uri:ha-arbiter://" + LoopbackMasters.CLUSTER + "/master/m" + i,
                     CERT_VALIDITY);
             masters.start(i, """
-        timing: {profile: normal, silence-millis: 3000, lease-millis: 10000}
-        adopt-millis: 1000
+        timing: {profile: normal, heartbeat-timeout-millis: 3000, lease-millis: 10000}
+        adoption-delay-millis: 1000
         %s
         access: {tokens-file: %s}
         console: {address: "%s", links: {Runbook: "https://wiki.test/{group}"}}
@@ -120,12 +120,12 @@ class ConsoleCommandsIT {
     }
 
     private static String yaml(TlsSettings tls) throws IOException {
-        return "tls: {certificate: %s, key: %s, ca: %s, refused: %s}"
+        return "tls: {certificate: %s, key: %s, ca: %s, revoked-serials-file: %s}"
                 .formatted(
                         tls.certificate(),
                         tls.key(),
                         tls.ca(),
-                        Files.writeString(tls.ca().resolveSibling("refused"), ""));
+                        Files.writeString(tls.ca().resolveSibling("revoked-serials"), ""));
     }
 
     private static String token(AccessRole role) {

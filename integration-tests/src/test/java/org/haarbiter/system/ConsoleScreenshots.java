@@ -31,7 +31,7 @@ class ConsoleScreenshots {
 
     /** Thousands of heartbeats a second would take the processors that the browser is measured on. */
     private static final String SLOW_HEARTBEATS =
-            "timing: {profile: wide, heartbeat-millis: 5000, silence-millis: 15000, lease-millis: 30000}\n";
+            "timing: {profile: wan, heartbeat-interval-millis: 5000, heartbeat-timeout-millis: 15000, lease-millis: 30000}\n";
 
     /** Notes the time of the first frame after the map has come into the page. */
     private static final String PAINT_TIMER_SCRIPT = """
@@ -60,7 +60,7 @@ class ConsoleScreenshots {
         browser.open("about:blank");
         try (LoopbackMasters masters = new LoopbackMasters(workDir, 1);
                 FakeFleet fleet = new FakeFleet(groups, masters.addresses(LoopbackMasters.AGENT_PORT), timing)) {
-            masters.start(1, settings + "adopt-millis: 3000\n");
+            masters.start(1, settings + "adoption-delay-millis: 3000\n");
             ArbiterApi api = new ArbiterApi(masters.addresses(LoopbackMasters.ADMIN_PORT), Host.local());
             browser.await("a leader", () -> api.status() != null);
             browser.open(CONSOLE);

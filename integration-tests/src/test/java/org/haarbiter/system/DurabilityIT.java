@@ -38,7 +38,7 @@ class DurabilityIT {
         Path workDir = TestCluster.newWorkDirectory("ha-arbiter-durability-");
         System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
-                engine, MEMBERS, workDir, false, 3, "normal", "lossless", "no-acknowledger-millis: 2000\n");
+                engine, MEMBERS, workDir, false, 3, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
         try (TestCluster cluster = TestCluster.open(spec)) {
             cluster.recover(TIMEOUT);
             verifyUnmanagedSemiSyncReplicaIsReported(cluster, engine);
@@ -195,12 +195,12 @@ class DurabilityIT {
                     "group",
                     "set",
                     TestCluster.GROUP,
-                    "--on-no-acknowledger",
+                    "--on-no-sync-replica",
                     "degrade",
                     "--reason",
                     "the shop must go on");
             assertThat(result.exitCode()).as(result.combined()).isZero();
-            assertThat(result.out()).contains("lossless, on-no-acknowledger degrade (before: lossless");
+            assertThat(result.out()).contains("lossless, on-no-sync-replica degrade (before: lossless");
             await("the log says that the group is degraded", () -> eventCount(cluster, "degraded") == 1);
             load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
 

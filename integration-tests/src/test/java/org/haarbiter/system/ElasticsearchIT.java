@@ -89,7 +89,7 @@ class ElasticsearchIT {
                 TRAFFIC_CLASS,
                 "--pin",
                 PINNED_CLUSTER,
-                "--fall-back",
+                "--fallback",
                 "replicas",
                 "--reason",
                 "its load must not hurt the orders");

@@ -512,7 +512,7 @@ class GettingStartedIT {
         String trimmed = sample.replaceAll("(?m)^  m[23]: .*\\n", "")
                 .replaceFirst("(?m)^  m1: .*$", Matcher.quoteReplacement(masterLine))
                 .replaceFirst("(?ms)^dns:.*?\\n\\n", "\n");
-        return withValues(trimmed, Map.of("data-directory", "raft", "audit-file", "switches.jsonl"));
+        return withValues(trimmed, Map.of("data-directory", "raft", "audit-file", "audit.jsonl"));
     }
 
     /** A sample with other values for these keys, whether they stood there as a comment or not. */

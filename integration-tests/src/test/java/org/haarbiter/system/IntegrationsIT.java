@@ -50,7 +50,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class IntegrationsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int MEMBERS = 3;
-    private static final Pattern LEADER_LAST_SEEN = Pattern.compile("leader-silence-millis=(\\d+)");
+    private static final Pattern LEADER_LAST_SEEN = Pattern.compile("leader-last-seen-millis=(\\d+)");
 
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("integrations");

@@ -30,8 +30,8 @@ class MassFailureIT {
         Path workDir = TestCluster.newWorkDirectory("ha-arbiter-site-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         // Two at once. That the others wait for their turn can be over before anybody looks: MassFailureTest shows it.
-        SiteLossScenario.Outcome outcome =
-                SiteLossScenario.run(groups, workDir, "normal", "mass-failure: {switches-at-once-per-site: 2}\n");
+        SiteLossScenario.Outcome outcome = SiteLossScenario.run(
+                groups, workDir, "normal", "mass-failure: {max-concurrent-failovers-per-site: 2}\n");
         assertThat(outcome.writeMillis()).hasSize(groups);
         assertThat(outcome.dnsMillis()).isPositive();
         TestCluster.deleteWorkDirectory(workDir);

@@ -184,7 +184,7 @@ class MemberCacheIT {
                 "user: %s\npassword: %s\n"
                         .formatted(TestAccount.APPLICATION.user(), TestAccount.APPLICATION.password()));
         return MemberSettings.read(Files.writeString(workDir.resolve("member.yaml"), """
-                centre: north
+                site: north
                 caches:
                   north: {sentinels: ["%s"], group: cache, credentials-file: credentials.yaml}
                 """.formatted(sentinel)));

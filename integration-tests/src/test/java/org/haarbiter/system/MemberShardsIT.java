@@ -99,8 +99,8 @@ class MemberShardsIT {
         return Files.writeString(workDir.resolve("member.yaml"), """
                 listen: "127.0.0.1:18080"
                 credentials-file: member-credentials.yaml
-                patience-millis: %d
-                centre: north
+                retry-timeout-millis: %d
+                site: north
                 caches:
                   north: {sentinels: ["127.0.0.1:9"], group: cache, credentials-file: member-credentials.yaml}
                 groups:

@@ -382,7 +382,7 @@ class OperationsIT {
                 .anyMatch(line -> line.startsWith("before switchover "))
                 .anyMatch(line -> line.startsWith("after switchover ") && line.endsWith(" completed"))
                 .anyMatch(line -> line.startsWith("after failover ") && line.endsWith(" completed"))
-                .anyMatch(line -> line.endsWith(" given-up"));
+                .anyMatch(line -> line.endsWith(" aborted"));
     }
 
     @Test

@@ -267,7 +267,7 @@ class RebuildIT {
 
     private static String savedErrantTransactions(Path workDir, SqlServer oldPrimary) throws IOException {
         Path directory =
-                workDir.resolve("agent-" + oldPrimary.name()).resolve("state").resolve("surplus");
+                workDir.resolve("agent-" + oldPrimary.name()).resolve("state").resolve("errant-transactions");
         List<Path> files;
         try (Stream<Path> found = Files.list(directory)) {
             files = found.toList();

@@ -32,7 +32,7 @@ class RepeatedFailoverIT {
                 3,
                 TestClusterSpec.LONG_LEASE_PROFILE,
                 "lossless",
-                "repeated-failover: {block-millis: 600000}\n");
+                "failover-cooldown: {initial-millis: 600000}\n");
         try (TestCluster cluster = TestCluster.open(spec)) {
             cluster.recover(TIMEOUT);
             CommandOutput earlyAck = ack(cluster);

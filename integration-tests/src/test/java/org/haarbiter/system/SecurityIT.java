@@ -172,8 +172,8 @@ class SecurityIT {
                         "ha-arbiter-certs/agent-orders-orders-a",
                         certificates.resolve("person-" + operator).toString())
                 .replace(
-                        "/etc/ha-arbiter/refused",
-                        certificates.resolve("refused").toString());
+                        "/etc/ha-arbiter/revoked-serials",
+                        certificates.resolve("revoked-serials").toString());
         assertThat(hactl(operatorArgs(operator), "status").exitCode()).isZero();
         CommandOutput result =
                 CommandOutput.run(new ProcessBuilder("bash", "-c", "ssh() { bash -c \"$2\"; }; " + command));
@@ -217,7 +217,7 @@ class SecurityIT {
         assertThat(secondCa.err()).contains("nothing is overwritten");
         try (Stream<Path> files = Files.list(certificates)) {
             for (Path file : files.toList()) {
-                if (!file.toString().endsWith(".crt") && !file.endsWith("refused")) {
+                if (!file.toString().endsWith(".crt") && !file.endsWith("revoked-serials")) {
                     assertThat(Files.getPosixFilePermissions(file))
                             .as("%s", file)
                             .containsExactlyInAnyOrder(PosixFilePermission.OWNER_READ, PosixFilePermission.OWNER_WRITE);
@@ -266,10 +266,10 @@ class SecurityIT {
                 name: m%d
                 masters:
                 %sdata-directory: raft
-                audit-file: switches.jsonl
+                audit-file: audit.jsonl
                 timing: {profile: %s}
                 redis: {durability: available}
-                tls: {certificate: %s, key: %s, ca: %s, refused: %s}
+                tls: {certificate: %s, key: %s, ca: %s, revoked-serials-file: %s}
                 access:
                   certificates: {alice: admin, wendy: viewer}
                   tokens-file: %s
@@ -280,7 +280,7 @@ class SecurityIT {
                         certificates.resolve("master-m" + number + ".crt"),
                         certificates.resolve("master-m" + number + ".key"),
                         certificates.resolve("ca.crt"),
-                        certificates.resolve("refused"),
+                        certificates.resolve("revoked-serials"),
                         tokens));
     }
 
@@ -313,7 +313,7 @@ class SecurityIT {
                   data-directory: %s
                   credentials-file: credentials.yaml
                   replication-credentials-file: replication.yaml
-                tls: {certificate: %s, key: %s, ca: %s, refused: %s}
+                tls: {certificate: %s, key: %s, ca: %s, revoked-serials-file: %s}
                 """.formatted(
                         server.name(),
                         server.address(),
@@ -330,7 +330,7 @@ class SecurityIT {
                         certificates.resolve(certName + ".crt"),
                         certificates.resolve(certName + ".key"),
                         certificates.resolve("ca.crt"),
-                        certificates.resolve("refused")));
+                        certificates.resolve("revoked-serials")));
     }
 
     private ChildProcess newProcess(String name, String launcher, Path settings) {

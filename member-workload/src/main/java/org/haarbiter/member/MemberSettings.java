@@ -250,10 +250,10 @@ public record MemberSettings(
                                 section.hostPorts("sentinels", 1, 9),
                                 section.groupName("group"),
                                 credentials(section))));
-        String centre = caches.isEmpty() ? "" : root.name("centre");
+        String centre = caches.isEmpty() ? "" : root.name("site");
         root.check(
                 caches.isEmpty() || caches.containsKey(centre),
-                "centre",
+                "site",
                 centre,
                 "must be one of " + String.join(", ", caches.keySet()) + ", which have caches");
         TreeMap<String, Caller> callers = new TreeMap<>();
@@ -263,18 +263,18 @@ public record MemberSettings(
                         new Caller(
                                 section.intAt("rate", 1, MAX_RATE),
                                 section.has("search") ? section.hostPort("search") : null)));
-        SettingsSection limits = root.section("limits");
+        SettingsSection limits = root.section("rate-limits");
         SettingsSection audit = root.section("audit");
         return new MemberSettings(
                 consumerOnly ? UNUSED_ADDRESS : root.hostPort("listen"),
-                root.strings("names", 0, 99, HOST, "host names").stream()
+                root.strings("allowed-hosts", 0, 99, HOST, "host names").stream()
                         .map(name -> name.toLowerCase(Locale.ROOT))
                         .toList(),
                 new Access(
                         root.hostPorts("dns", 0, 9),
                         consumerOnly ? new Credentials("?", "?") : credentials(root),
                         root.has("ca-file") ? root.path("ca-file") : null,
-                        root.intAt("patience-millis", 2_000, 0, 60_000),
+                        root.intAt("retry-timeout-millis", 2_000, 0, 60_000),
                         root.intAt("connections", 24, 2, 100)),
                 Collections.unmodifiableMap(groups),
                 new ShardMap(buckets),
@@ -284,12 +284,12 @@ public record MemberSettings(
                         root.has("search") ? search(root.section("search")) : null,
                         root.has("stream") ? stream(root.section("stream")) : null),
                 new Limits(
-                        limits.intAt("all", 5_000, 1, MAX_RATE),
-                        limits.intAt("others", 5_000, 1, MAX_RATE),
-                        limits.intAt("one", 50, 1, MAX_RATE)),
+                        limits.intAt("total", 5_000, 1, MAX_RATE),
+                        limits.intAt("other-callers", 5_000, 1, MAX_RATE),
+                        limits.intAt("per-subject", 50, 1, MAX_RATE)),
                 Collections.unmodifiableMap(callers),
                 new AnomalyThresholds(
-                        audit.intAt("most-accounts", 10, 1, 1_000), audit.intAt("most-former-members", 2, 1, 1_000)));
+                        audit.intAt("max-accounts", 10, 1, 1_000), audit.intAt("max-former-members", 2, 1, 1_000)));
     }
 
     /** Reads a series of groups whose names differ only by a number. They share the buckets evenly. */

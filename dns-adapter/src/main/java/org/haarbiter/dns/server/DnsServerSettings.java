@@ -132,7 +132,7 @@ public record DnsServerSettings(
                 1,
                 Math.max(1, tcp.maxConnections()),
                 errors);
-        checkRange("idle-millis", tcp.idleTimeoutMillis(), 100, 600_000, errors);
+        checkRange("idle-timeout-millis", tcp.idleTimeoutMillis(), 100, 600_000, errors);
         checkRange("rate-limit responses-per-second", rateLimit.responsesPerSecond(), 0, 1_000_000, errors);
         checkRange("rate-limit slip", rateLimit.slip(), 0, 100, errors);
         if (serverId.getBytes(StandardCharsets.UTF_8).length > MAX_SERVER_ID_BYTES) {
@@ -325,7 +325,7 @@ public record DnsServerSettings(
                             maxConnections,
                             section.intAt(
                                     "max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
-                            section.intAt("idle-millis", 10_000, 100, 600_000)),
+                            section.intAt("idle-timeout-millis", 10_000, 100, 600_000)),
                     cookieSecret(section),
                     section.strings("regions", 0, MAX_REGIONS, SettingsSection.NAME, "a region's name"),
                     regional ? section.path("regions-file") : null,

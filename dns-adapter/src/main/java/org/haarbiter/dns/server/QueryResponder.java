@@ -643,7 +643,7 @@ final class QueryResponder {
             return WireFormat.NOERROR;
         }
         Staleness current = staleness.get();
-        String text = "applied-index=" + current.appliedIndex() + " leader-silence-millis="
+        String text = "applied-index=" + current.appliedIndex() + " leader-last-seen-millis="
                 + current.leaderLastSeenMillisAgo();
         writeText(owner, WireFormat.CLASS_IN, text.getBytes(StandardCharsets.US_ASCII));
         return WireFormat.NOERROR;

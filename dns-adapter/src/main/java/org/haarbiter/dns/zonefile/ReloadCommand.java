@@ -47,7 +47,7 @@ final class ReloadCommand {
                     .start();
             if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
                 return description + " hasn't ended after " + timeout.toMillis()
-                        + " ms and was killed: see why it hangs, or raise reload-limit-millis";
+                        + " ms and was killed: see why it hangs, or raise reload-timeout-millis";
             }
             return process.exitValue() == 0
                     ? null

@@ -61,7 +61,7 @@ public record ZoneFileSettings(
                     + " e.g. 'ns1.example. hostmaster.example.')");
         }
         if (reloadTimeoutMillis < 10 || reloadTimeoutMillis > 60_000) {
-            errors.add("reload-limit-millis: " + reloadTimeoutMillis + " (must be 10 to 60000)");
+            errors.add("reload-timeout-millis: " + reloadTimeoutMillis + " (must be 10 to 60000)");
         }
         if (!errors.isEmpty()) {
             throw new IllegalArgumentException(String.join("\n", errors));

@@ -434,7 +434,7 @@ class AuthoritativeServerTest {
         APPLIED.set(43);
         Message message = DnsFixtures.resolve(SERVER, ZoneContents.STATE_NAME + ".db.test.", Type.TXT);
         assertThat(answers(message))
-                .containsExactly("_ha-state.db.test. 0 TXT \"applied-index=43 leader-silence-millis=7\"");
+                .containsExactly("_ha-state.db.test. 0 TXT \"applied-index=43 leader-last-seen-millis=7\"");
         assertNegative(DnsFixtures.resolve(SERVER, ZoneContents.STATE_NAME + ".db.test.", Type.A), Rcode.NOERROR);
     }
 

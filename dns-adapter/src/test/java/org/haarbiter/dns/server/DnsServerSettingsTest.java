@@ -76,7 +76,7 @@ class DnsServerSettingsTest {
                     exempt: [10.0.0.0/8, "fd00::/8"]
                   max-connections: 50
                   max-connections-per-client: 10
-                  idle-millis: 2000
+                  idle-timeout-millis: 2000
                   cookie-secret-file: cookie
                   regions: [north, south]
                   regions-file: regions.txt
@@ -164,7 +164,7 @@ class DnsServerSettingsTest {
                         "responses-per-second: -1",
                         "max-connections: 0",
                         "max-connections-per-client: 5 (must be 1 to 1)",
-                        "idle-millis: 50",
+                        "idle-timeout-millis: 50",
                         "cookie secret: 3 characters",
                         "regions: [north, north, a b]",
                         "regions: 'a b'",

@@ -95,7 +95,7 @@ class ZoneFileTest extends ManagedFileContract {
                 .hasMessageContaining("zone: 'a..b.' (must be a domain name")
                 .hasMessageContaining("file: / (must be the path of a file)")
                 .hasMessageContaining("soa: 'ns1' (belongs to format zone)")
-                .hasMessageContaining("reload-limit-millis: 5 (must be 10 to 60000)");
+                .hasMessageContaining("reload-timeout-millis: 5 (must be 10 to 60000)");
         assertThatThrownBy(() ->
                         new ZoneFileSettings("db.test", Path.of("f"), Format.ZONE, "ns1", List.of(), 50, List.of()))
                 .hasMessageContaining("soa: 'ns1' (must be the primary name server and the hostmaster's mailbox");

@@ -190,7 +190,7 @@ public final class AgentNode implements AutoCloseable {
                 },
                 peers,
                 this::enrichReport,
-                stateDirectory.resolve("surplus"),
+                stateDirectory.resolve("errant-transactions"),
                 linkLoop.executor(),
                 watchdog);
         listener.loop = loop;

@@ -25,7 +25,7 @@ final class CompletenessFile {
      * @param directory the directory, which must exist
      */
     CompletenessFile(Path directory) {
-        this.file = directory.resolve("whole-history");
+        this.file = directory.resolve("data-complete");
     }
 
     /** Reads which server process had a whole history; empty if none is known. */

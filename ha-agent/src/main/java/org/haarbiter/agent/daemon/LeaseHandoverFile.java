@@ -37,7 +37,7 @@ final class LeaseHandoverFile {
     }
 
     LeaseHandoverFile(Path directory, Clock uptime) {
-        this.file = directory.resolve("permission-left");
+        this.file = directory.resolve("lease-handover");
         this.uptime = uptime;
     }
 

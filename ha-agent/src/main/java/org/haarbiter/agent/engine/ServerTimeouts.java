@@ -18,23 +18,23 @@ public record ServerTimeouts(
 
     /** Checks the numbers; throws {@link IllegalArgumentException} with the offending value. */
     public ServerTimeouts {
-        requireAtLeast("hung-millis", probeTimeoutMillis, 100);
-        requireAtLeast("busy-millis", busyTimeoutMillis, 100);
-        requireAtLeast("disk-millis", diskTimeoutMillis, 100);
-        requireAtLeast("watch-millis", processPollIntervalMillis, 1);
+        requireAtLeast("probe-timeout-millis", probeTimeoutMillis, 100);
+        requireAtLeast("busy-timeout-millis", busyTimeoutMillis, 100);
+        requireAtLeast("disk-timeout-millis", diskTimeoutMillis, 100);
+        requireAtLeast("process-poll-interval-millis", processPollIntervalMillis, 1);
     }
 
-    /** Reads {@code busy-millis} and {@code disk-millis}. The timing gives the rest. */
+    /** Reads {@code busy-timeout-millis} and {@code disk-timeout-millis}. The timing gives the rest. */
     public static ServerTimeouts read(SettingsSection section, Timing timing) {
         int probeTimeout = Math.max(100, timing.probeTimeoutMillis());
         return new ServerTimeouts(
                 probeTimeout,
                 section.intAt(
-                        "busy-millis",
+                        "busy-timeout-millis",
                         Math.max(DEFAULT_BUSY_TIMEOUT_MILLIS, 4 * timing.probeTimeoutMillis()),
                         100,
                         600_000),
-                section.intAt("disk-millis", 4 * probeTimeout, 100, 600_000),
+                section.intAt("disk-timeout-millis", 4 * probeTimeout, 100, 600_000),
                 timing.processPollIntervalMillis());
     }
 

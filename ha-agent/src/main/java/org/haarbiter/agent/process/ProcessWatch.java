@@ -43,7 +43,8 @@ public final class ProcessWatch implements AutoCloseable {
      */
     public ProcessWatch(int processPollIntervalMillis, ExitListener listener) {
         if (processPollIntervalMillis < 1 || processPollIntervalMillis > 1000) {
-            throw new IllegalArgumentException("watch-millis: " + processPollIntervalMillis + " (must be 1 to 1000)");
+            throw new IllegalArgumentException(
+                    "process-poll-interval-millis: " + processPollIntervalMillis + " (must be 1 to 1000)");
         }
         this.processPollIntervalMillis = processPollIntervalMillis;
         this.listener = listener;

@@ -76,7 +76,7 @@ class AgentSettingsTest {
                   replication-credentials-file: replication.yaml
                   socket: /run/redis/redis-server.sock
                   data-directory: /var/lib/redis
-                  disk-millis: 4000
+                  disk-timeout-millis: 4000
                   tls: {certificate: a.crt, key: a.key, ca: ca.crt}
                 """);
         assertThat(settings.socket()).hasToString("/run/redis/redis-server.sock");
@@ -111,10 +111,10 @@ class AgentSettingsTest {
 
     @Test
     void reportsAllErrorsAtOnce() {
-        assertThatThrownBy(() -> read("engine: redis\nserver: {credentials-file: none.yaml, copy-port: 7404}\n"))
+        assertThatThrownBy(() -> read("engine: redis\nserver: {credentials-file: none.yaml, backup-port: 7404}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("credentials-file")
-                .hasMessageContaining("copy-port");
+                .hasMessageContaining("backup-port");
     }
 
     @Test

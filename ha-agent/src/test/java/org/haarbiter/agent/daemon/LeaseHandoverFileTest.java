@@ -37,9 +37,9 @@ class LeaseHandoverFileTest {
         assertThat(lease.consume(LEASE)).isNegative();
         lease.write(LEASE * 1_000);
         assertThat(lease.consume(LEASE)).isZero();
-        Files.writeString(directory.resolve("permission-left"), "12");
+        Files.writeString(directory.resolve("lease-handover"), "12");
         assertThat(lease.consume(LEASE)).isNegative();
-        Files.writeString(directory.resolve("permission-left"), "");
+        Files.writeString(directory.resolve("lease-handover"), "");
         assertThat(lease.consume(LEASE)).isZero();
         assertThat(directory).isEmptyDirectory();
     }

@@ -35,7 +35,7 @@ class UnitFileTest {
         assertThat(WatchdogReporter.status(millis, true, Timing.Profile.NORMAL.timing())
                         .kind())
                 .isEqualTo(WatchdogStatus.Kind.IN_TIME);
-        assertThat(WatchdogReporter.status(millis, true, Timing.Profile.WIDE.timing())
+        assertThat(WatchdogReporter.status(millis, true, Timing.Profile.WAN.timing())
                         .kind())
                 .isEqualTo(WatchdogStatus.Kind.IN_TIME);
         assertThat(WatchdogReporter.status(millis, true, Timing.Profile.FAST.timing())

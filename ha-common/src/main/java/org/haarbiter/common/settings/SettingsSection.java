@@ -274,7 +274,7 @@ public final class SettingsSection {
      * mistake already.
      *
      * @param value the key's value, given or by default
-     * @param expected what the value must be, such as {@code must be at least 3 x heartbeat-millis = 600}
+     * @param expected what the value must be, such as {@code must be at least 3 x heartbeat-interval-millis = 600}
      */
     public void check(boolean condition, String key, Object value, String expected) {
         if (!condition && !reader.hasError(prefix + key)) {

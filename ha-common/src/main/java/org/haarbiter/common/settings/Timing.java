@@ -32,14 +32,14 @@ public record Timing(
         /** For data centres of one region. */
         NORMAL,
         /** For masters and members in several regions. */
-        WIDE;
+        WAN;
 
         /** The profile's values. */
         public Timing timing() {
             return switch (this) {
                 case FAST -> new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500);
                 case NORMAL -> new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000);
-                case WIDE -> new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000);
+                case WAN -> new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000);
             };
         }
     }
@@ -51,14 +51,14 @@ public record Timing(
     public static Timing read(SettingsSection section) {
         Timing base = section.oneOf("profile", Profile.NORMAL).timing();
         Timing timing = new Timing(
-                section.intAt("heartbeat-millis", base.heartbeatIntervalMillis, 10, 60_000),
-                section.intAt("silence-millis", base.heartbeatTimeoutMillis, 30, 600_000),
+                section.intAt("heartbeat-interval-millis", base.heartbeatIntervalMillis, 10, 60_000),
+                section.intAt("heartbeat-timeout-millis", base.heartbeatTimeoutMillis, 30, 600_000),
                 section.intAt("lease-millis", base.leaseMillis, 40, 600_000),
                 section.intAt("fence-budget-millis", base.fenceBudgetMillis, 10, 300_000),
-                section.intAt("drift-per-mille", base.maxClockDriftPerMille, 0, 500),
-                section.intAt("gather-millis", base.replicaWaitMillis, 0, 60_000),
-                section.intAt("hung-millis", base.probeTimeoutMillis, 50, 600_000),
-                section.intAt("watch-millis", base.processPollIntervalMillis, 1, 1000),
+                section.intAt("max-clock-drift-per-mille", base.maxClockDriftPerMille, 0, 500),
+                section.intAt("replica-wait-millis", base.replicaWaitMillis, 0, 60_000),
+                section.intAt("probe-timeout-millis", base.probeTimeoutMillis, 50, 600_000),
+                section.intAt("process-poll-interval-millis", base.processPollIntervalMillis, 1, 1000),
                 section.intAt("election-timeout-millis", base.electionTimeoutMillis, 100, 60_000));
         timing.check(section);
         return timing;
@@ -80,9 +80,21 @@ public record Timing(
     }
 
     private void check(SettingsSection section) {
-        atLeast(section, "silence-millis", heartbeatTimeoutMillis, 3, "heartbeat-millis", heartbeatIntervalMillis);
-        atLeast(section, "lease-millis", leaseMillis, 4, "heartbeat-millis", heartbeatIntervalMillis);
-        atLeast(section, "hung-millis", probeTimeoutMillis, 2, "watch-millis", processPollIntervalMillis);
+        atLeast(
+                section,
+                "heartbeat-timeout-millis",
+                heartbeatTimeoutMillis,
+                3,
+                "heartbeat-interval-millis",
+                heartbeatIntervalMillis);
+        atLeast(section, "lease-millis", leaseMillis, 4, "heartbeat-interval-millis", heartbeatIntervalMillis);
+        atLeast(
+                section,
+                "probe-timeout-millis",
+                probeTimeoutMillis,
+                2,
+                "process-poll-interval-millis",
+                processPollIntervalMillis);
         section.check(
                 2 * fenceBudgetMillis < leaseMillis,
                 "fence-budget-millis",
@@ -93,7 +105,7 @@ public record Timing(
                 leaseMillis - fenceBudgetMillis >= 3 * heartbeatIntervalMillis,
                 "lease-millis",
                 leaseMillis,
-                "must be at least fence-budget-millis + 3 x heartbeat-millis = "
+                "must be at least fence-budget-millis + 3 x heartbeat-interval-millis = "
                         + (fenceBudgetMillis + 3 * heartbeatIntervalMillis));
     }
 

@@ -287,7 +287,7 @@ public final class TlsContext {
             problems.add(Problem.warning(
                     ProblemCode.TLS_SETTINGS_WEAK,
                     "No revocation file is configured, so a stolen certificate cannot be revoked without a restart.",
-                    "Set refused: FILE in the tls section. The file may be empty."));
+                    "Set revoked-serials-file: FILE in the tls section. The file may be empty."));
         }
         return problems;
     }

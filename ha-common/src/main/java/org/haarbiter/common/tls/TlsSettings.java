@@ -42,7 +42,7 @@ public record TlsSettings(
                 ? readFiles(
                         section,
                         IdentityRules.read(section).withCluster(cluster),
-                        section.has("refused") ? section.path("refused") : null)
+                        section.has("revoked-serials-file") ? section.path("revoked-serials-file") : null)
                 : null;
     }
 

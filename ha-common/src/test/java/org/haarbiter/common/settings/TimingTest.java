@@ -12,7 +12,7 @@ class TimingTest {
     void profilesMatchDocumentation() {
         assertThat(read("profile: fast")).isEqualTo(new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500));
         assertThat(read("")).isEqualTo(new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000));
-        assertThat(read("profile: wide")).isEqualTo(new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000));
+        assertThat(read("profile: wan")).isEqualTo(new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000));
     }
 
     @ParameterizedTest
@@ -24,21 +24,22 @@ class TimingTest {
 
     @Test
     void singleValuesOverrideTheProfile() {
-        assertThat(read("profile: fast\nsilence-millis: 600\ndrift-per-mille: 20"))
+        assertThat(read("profile: fast\nheartbeat-timeout-millis: 600\nmax-clock-drift-per-mille: 20"))
                 .isEqualTo(new Timing(100, 600, 1000, 200, 20, 100, 500, 1, 500));
     }
 
     @Test
     void constraintsAreCheckedAfterOverrides() {
-        assertThatThrownBy(() -> read("heartbeat-millis: 200\nsilence-millis: 400\nlease-millis: 700"))
+        assertThatThrownBy(
+                        () -> read("heartbeat-interval-millis: 200\nheartbeat-timeout-millis: 400\nlease-millis: 700"))
                 .hasMessage("""
                         t:1: fence-budget-millis: 500 (must be less than half of lease-millis = 350)
-                        t:2: silence-millis: 400 (must be at least 3 x heartbeat-millis = 600)
-                        t:3: lease-millis: 700 (must be at least 4 x heartbeat-millis = 800)""");
-        assertThatThrownBy(
-                        () -> read("profile: fast\nlease-millis: 800\nfence-budget-millis: 399\nheartbeat-millis: 150"))
+                        t:2: heartbeat-timeout-millis: 400 (must be at least 3 x heartbeat-interval-millis = 600)
+                        t:3: lease-millis: 700 (must be at least 4 x heartbeat-interval-millis = 800)""");
+        assertThatThrownBy(() -> read(
+                        "profile: fast\nlease-millis: 800\nfence-budget-millis: 399\nheartbeat-interval-millis: 150"))
                 .hasMessageContaining(
-                        "t:2: lease-millis: 800 (must be at least fence-budget-millis + 3 x heartbeat-millis"
+                        "t:2: lease-millis: 800 (must be at least fence-budget-millis + 3 x heartbeat-interval-millis"
                                 + " = 849)");
     }
 

@@ -274,7 +274,7 @@ class TlsContextTest {
                 .as("an agent")
                 .extracting(Problem::remedy)
                 .singleElement(STRING)
-                .contains("refused: FILE");
+                .contains("revoked-serials-file: FILE");
         assertThat(weaknesses(files, true, revoked)).isEmpty();
         assertThat(weaknesses(files, false, revoked))
                 .extracting(Problem::remedy)
@@ -300,7 +300,7 @@ class TlsContextTest {
         TestCa ca = new TestCa(directory, "refusing");
         TlsSettings masterSettings = ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
         TlsSettings stolen = ca.issue("stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m");
-        Path revoked = Files.writeString(directory.resolve("refused"), "# nobody yet\n");
+        Path revoked = Files.writeString(directory.resolve("revoked-serials"), "# nobody yet\n");
         TlsContext master = TlsContext.load(new TlsSettings(
                 masterSettings.certificate(),
                 masterSettings.key(),

@@ -574,8 +574,8 @@ final class GroupViewBuilder {
         problems.add(Remedy.run(
                         "To continue without a replica after "
                                 + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms",
-                        "group set " + name + " --on-no-acknowledger degrade")
-                .precededBy("Add or restore a member, or accept the wait with '--on-no-acknowledger block'.")
+                        "group set " + name + " --on-no-sync-replica degrade")
+                .precededBy("Add or restore a member, or accept the wait with '--on-no-sync-replica block'.")
                 .problem(
                         ProblemCode.NO_SYNC_REPLICA_AFTER_FAILOVER,
                         inDowntime ? Severity.INFO : Severity.WARNING,
@@ -639,7 +639,7 @@ final class GroupViewBuilder {
         Remedy remedy = pause() != null
                 ? Remedy.run(
                         "No member rejoins and no policy applies during a pause. To end it", "resume " + pauseScope())
-                : Remedy.run("To allow writes without one", "group set " + name + " --on-no-acknowledger degrade");
+                : Remedy.run("To allow writes without one", "group set " + name + " --on-no-sync-replica degrade");
         return remedy.precededBy("Bring a replica up.")
                 .problem(
                         ProblemCode.WRITES_WAITING_FOR_ACKS,
@@ -886,7 +886,7 @@ final class GroupViewBuilder {
     private String describeQuorumLoss(Group adoptedGroup) {
         String primary = adoptedGroup.primary();
         if (snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.FENCE) {
-            return "without masters: " + primary + " is fenced when its permission ends (when-arbiter-lost: fence)";
+            return "without masters: " + primary + " is fenced when its permission ends (on-quorum-loss: fence)";
         }
         if (adoptedGroup.peers().isEmpty()) {
             return "without masters: " + primary

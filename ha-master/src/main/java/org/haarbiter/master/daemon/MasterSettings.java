@@ -306,12 +306,12 @@ public record MasterSettings(
                 timing,
                 new DecisionSettings(
                         policies(root, timing),
-                        root.intAt("no-acknowledger-millis", 10_000, timing.heartbeatTimeoutMillis(), 86_400_000),
-                        root.oneOf("when-arbiter-lost", QuorumLossPolicy.HOLD),
-                        root.intAt("drain-millis", 5_000, 100, 600_000),
-                        root.intAt("adopt-millis", 2 * timing.heartbeatTimeoutMillis(), 100, 600_000),
+                        root.intAt("sync-replica-timeout-millis", 10_000, timing.heartbeatTimeoutMillis(), 86_400_000),
+                        root.oneOf("on-quorum-loss", QuorumLossPolicy.PEER_LEASE),
+                        root.intAt("drain-timeout-millis", 5_000, 100, 600_000),
+                        root.intAt("adoption-delay-millis", 2 * timing.heartbeatTimeoutMillis(), 100, 600_000),
                         massFailure(root.section("mass-failure"), timing),
-                        cooldown(root.section("repeated-failover"))),
+                        cooldown(root.section("failover-cooldown"))),
                 dns.isPresent() ? dns(dns) : null,
                 new Security(
                         sentinelCredentials(root),
@@ -339,7 +339,7 @@ public record MasterSettings(
         return new HookSettings(
                 before,
                 after,
-                section.intAt("limit-millis", 10_000, 10, 600_000),
+                section.intAt("timeout-millis", 10_000, 10, 600_000),
                 section.flag("veto", true),
                 section.intAt("failover-wait-millis", 0, 0, MAX_FAILOVER_WAIT_MILLIS));
     }
@@ -396,7 +396,7 @@ public record MasterSettings(
                 section.check(false, "tokens-file", tokens, "must have lines of NAME ROLE SHA256: " + e.getMessage());
             }
         }
-        return new AccessSettings(certificates, tokens, section.flag("open-metrics", false));
+        return new AccessSettings(certificates, tokens, section.flag("anonymous-metrics", false));
     }
 
     private static @Nullable Credentials sentinelCredentials(SettingsSection root) {
@@ -429,27 +429,30 @@ public record MasterSettings(
     private static MassFailureSettings massFailure(SettingsSection section, Timing timing) {
         MassFailureSettings defaults = MassFailureSettings.defaults(timing.heartbeatTimeoutMillis());
         return new MassFailureSettings(
-                section.intAt("doubt-groups", defaults.minGroups(), 1, 1_000_000),
-                section.intAt("doubt-percent", defaults.minPercent(), 1, 100),
+                section.intAt("min-groups", defaults.minGroups(), 1, 1_000_000),
+                section.intAt("min-percent", defaults.minPercent(), 1, 100),
                 section.intAt(
-                        "doubt-millis", defaults.confirmTimeoutMillis(), timing.heartbeatTimeoutMillis(), 3_600_000),
-                section.intAt("switches-at-once", defaults.maxConcurrent(), 1, 1_000_000),
-                section.intAt("switches-at-once-per-site", defaults.maxConcurrentPerSite(), 1, 1_000_000));
+                        "confirm-timeout-millis",
+                        defaults.confirmTimeoutMillis(),
+                        timing.heartbeatTimeoutMillis(),
+                        3_600_000),
+                section.intAt("max-concurrent-failovers", defaults.maxConcurrent(), 1, 1_000_000),
+                section.intAt("max-concurrent-failovers-per-site", defaults.maxConcurrentPerSite(), 1, 1_000_000));
     }
 
     private static FailoverCooldown cooldown(SettingsSection section) {
-        int initialMillis = section.intAt("block-millis", FailoverCooldown.DEFAULTS.initialMillis(), 0, 86_400_000);
+        int initialMillis = section.intAt("initial-millis", FailoverCooldown.DEFAULTS.initialMillis(), 0, 86_400_000);
         int maxMillis = section.intAt(
-                "block-most-millis", Math.max(initialMillis, FailoverCooldown.DEFAULTS.maxMillis()), 0, 604_800_000);
+                "max-millis", Math.max(initialMillis, FailoverCooldown.DEFAULTS.maxMillis()), 0, 604_800_000);
         section.check(
                 maxMillis >= initialMillis,
-                "block-most-millis",
+                "max-millis",
                 maxMillis,
-                "must be at least block-millis, " + initialMillis);
+                "must be at least initial-millis, " + initialMillis);
         return new FailoverCooldown(
                 initialMillis,
                 maxMillis,
-                section.intAt("forget-millis", FailoverCooldown.DEFAULTS.resetAfterMillis(), 1_000, 604_800_000));
+                section.intAt("reset-after-millis", FailoverCooldown.DEFAULTS.resetAfterMillis(), 1_000, 604_800_000));
     }
 
     private static DefaultPolicies policies(SettingsSection root, Timing timing) {
@@ -483,7 +486,7 @@ public record MasterSettings(
                 0,
                 86_400_000);
         int transactions = root.intAt("max-lag-transactions", 0, 0, Integer.MAX_VALUE);
-        NoSyncReplicaPolicy onNoSyncReplica = root.oneOf("on-no-acknowledger", defaults.onNoSyncReplica());
+        NoSyncReplicaPolicy onNoSyncReplica = root.oneOf("on-no-sync-replica", defaults.onNoSyncReplica());
         String problem = Policy.problem(durability, millis, transactions, Policy.DEFAULT_PRIORITY);
         long minLagMillis = Timeouts.minLagLimitMillis(
                 timing.leaseMillis(),
@@ -509,8 +512,8 @@ public record MasterSettings(
                 // Not 0: resolvers that serve expired answers have been seen to keep such a name for ever.
                 section.intAt("ttl-seconds", 1, 0, 86_400),
                 section.intAt("read-max-lag-millis", DEFAULT_READ_MAX_LAG_MILLIS, 100, 86_400_000),
-                section.intAt("limit-millis", 1_000, 50, 60_000),
-                section.intAt("verify-millis", 30_000, 100, 3_600_000),
+                section.intAt("timeout-millis", 1_000, 50, 60_000),
+                section.intAt("verify-interval-millis", 30_000, 100, 3_600_000),
                 provider(section));
     }
 
@@ -597,7 +600,7 @@ public record MasterSettings(
         // Without a shell and its quoting: whoever needs more names a script.
         String command = section.string("reload-command", "").strip();
         List<String> reload = command.isEmpty() ? List.of() : List.of(command.split("\\s+", -1));
-        int timeoutMillis = section.intAt("reload-limit-millis", 2_000, 10, 60_000);
+        int timeoutMillis = section.intAt("reload-timeout-millis", 2_000, 10, 60_000);
         List<HostPort> authoritative = section.hostPorts("authoritative-servers", 0, 32);
         try {
             return new ZoneFileSettings(zone, file, format, soa, reload, timeoutMillis, authoritative);

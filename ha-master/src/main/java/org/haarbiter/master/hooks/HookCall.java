@@ -70,9 +70,9 @@ record HookCall(Group group, Switch switchInfo) {
         environment.put("HA_ENGINE", group.engine());
         environment.put("HA_KIND", switchInfo.switchover() ? "switchover" : "failover");
         environment.put("HA_EPOCH", Long.toString(switchInfo.epoch()));
-        environment.put("HA_BY", switchInfo.actor());
+        environment.put("HA_ACTOR", switchInfo.actor());
         environment.put("HA_REASON", switchInfo.reason());
-        environment.put("HA_OUTCOME", end == null ? "" : completed ? "completed" : "given-up");
+        environment.put("HA_OUTCOME", end == null ? "" : completed ? "completed" : "aborted");
         environment.put("HA_OUTCOME_REASON", end == null ? "" : end.reason());
         putMember(environment, "HA_OLD_PRIMARY", switchInfo.from());
         putMember(environment, "HA_NEW_PRIMARY", end == null || completed ? switchInfo.to() : switchInfo.from());

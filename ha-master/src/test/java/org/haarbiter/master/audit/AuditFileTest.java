@@ -42,7 +42,7 @@ class AuditFileTest {
 
     @Test
     void resumesAfterLastLineOnRestart(@TempDir Path directory) throws IOException {
-        Path file = directory.resolve("switches.jsonl");
+        Path file = directory.resolve("audit.jsonl");
         write(file, 3);
         write(file, 5);
         assertThat(indexes(file)).containsExactly(1L, 2L, 3L, 4L, 5L);
@@ -50,8 +50,8 @@ class AuditFileTest {
 
     @Test
     void removesWorldReadPermission(@TempDir Path directory) throws IOException {
-        Path file = Files.createFile(directory.resolve("switches.jsonl"));
-        Path rotated = Files.createFile(directory.resolve("switches.jsonl.1"));
+        Path file = Files.createFile(directory.resolve("audit.jsonl"));
+        Path rotated = Files.createFile(directory.resolve("audit.jsonl.1"));
         for (Path each : List.of(file, rotated)) {
             Files.setPosixFilePermissions(each, PosixFilePermissions.fromString("rw-r--r--"));
         }
@@ -64,9 +64,9 @@ class AuditFileTest {
 
     @Test
     void resumesAfterRotatedFileOnRestart(@TempDir Path directory) throws IOException {
-        Path file = directory.resolve("switches.jsonl");
+        Path file = directory.resolve("audit.jsonl");
         write(file, 3);
-        Files.move(file, directory.resolve("switches.jsonl.1"));
+        Files.move(file, directory.resolve("audit.jsonl.1"));
         write(file, 3);
         assertThat(file).isEmptyFile();
         write(file, 5);
@@ -75,10 +75,10 @@ class AuditFileTest {
 
     @Test
     void writesToNewFileAfterRotation(@TempDir Path directory) throws IOException {
-        Path file = directory.resolve("switches.jsonl");
+        Path file = directory.resolve("audit.jsonl");
         write(file, 3);
         try (AuditFile audit = new AuditFile(file, codec)) {
-            Files.move(file, directory.resolve("switches.jsonl.1"));
+            Files.move(file, directory.resolve("audit.jsonl.1"));
             audit.offer(events(4));
         }
         assertThat(indexes(file)).containsExactly(4L);

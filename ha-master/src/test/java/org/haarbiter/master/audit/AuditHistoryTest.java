@@ -54,13 +54,13 @@ class AuditHistoryTest {
 
     @Test
     void readsOlderEventsFromFilesWithoutDuplicates() throws IOException {
-        Path file = directory.resolve("switches.jsonl");
-        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(directory.resolve("switches.jsonl.2.gz")))) {
+        Path file = directory.resolve("audit.jsonl");
+        try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(directory.resolve("audit.jsonl.2.gz")))) {
             out.write(lines(5, 9).getBytes(StandardCharsets.UTF_8));
         }
-        Files.writeString(directory.resolve("switches.jsonl.1"), lines(10, 19) + "half a li\n");
+        Files.writeString(directory.resolve("audit.jsonl.1"), lines(10, 19) + "half a li\n");
         Files.writeString(file, lines(20, 2_030));
-        Files.writeString(directory.resolve("switches.jsonl.old"), "not ours");
+        Files.writeString(directory.resolve("audit.jsonl.old"), "not ours");
         ClusterState state = stateWith(31, 2_030);
         AuditHistory history = new AuditHistory(file, codec);
 
@@ -79,7 +79,7 @@ class AuditHistoryTest {
 
     @Test
     void rereadsFilesOnlyWhenCacheAndStateLeaveGap() throws IOException {
-        Path file = Files.writeString(directory.resolve("switches.jsonl"), lines(1, 2_030));
+        Path file = Files.writeString(directory.resolve("audit.jsonl"), lines(1, 2_030));
         AuditHistory history = new AuditHistory(file, codec);
         assertThat(history.readGroup("orders", stateWith(31, 2_030), 5_000)).hasSize(2_030);
         Files.delete(file);
@@ -94,7 +94,7 @@ class AuditHistoryTest {
 
     @Test
     void skipsFilesWhenStateIsComplete() throws IOException {
-        AuditHistory.Range range = new AuditHistory(directory.resolve("none/switches.jsonl"), codec)
+        AuditHistory.Range range = new AuditHistory(directory.resolve("none/audit.jsonl"), codec)
                 .readSince(0, stateWith(1, 3), event -> event.index() == 2 ? event : null, 100);
         assertThat(range.events()).extracting(AuditEvent::index).containsExactly(2L);
         assertThat(range.fromMillis()).isEqualTo(1_000);

@@ -38,7 +38,7 @@ class HeartbeatResponderTest {
                     100,
                     new Timeouts.Waits(1000, 1000, 10_000),
                     DefaultPolicies.of(Policy.LOSSLESS),
-                    QuorumLossPolicy.HOLD,
+                    QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(200),
                     FailoverCooldown.NONE,
                     10_000,

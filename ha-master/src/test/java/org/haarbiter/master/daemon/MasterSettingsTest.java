@@ -51,7 +51,7 @@ class MasterSettingsTest {
                 cluster-id: members-eu
                 name: %s
                 data-directory: raft
-                audit-file: switches.jsonl
+                audit-file: audit.jsonl
                 timing: {profile: fast}
                 %s""".formatted(name, extraYaml));
         return MasterSettings.read(file);
@@ -209,7 +209,7 @@ class MasterSettingsTest {
         assertThatThrownBy(() ->
                         read(MASTERS.replace("10.0.1.11:7301", "127.0.0.1:7301"), "m1", "access: {" + file + "}\n"))
                 .hasMessageContaining("tokens:1: must be NAME ROLE SHA256");
-        assertThatThrownBy(() -> read(MASTERS, "m1", "access: {open-metrics: true}\n"))
+        assertThatThrownBy(() -> read(MASTERS, "m1", "access: {anonymous-metrics: true}\n"))
                 .hasMessageContaining("otherwise nobody may do anything");
     }
 
@@ -268,7 +268,7 @@ class MasterSettingsTest {
                   durability: bounded
                   max-lag-millis: 4000
                   max-lag-transactions: 65536
-                  on-no-acknowledger: wait
+                  on-no-sync-replica: wait
                 """);
         assertThat(policy)
                 .isEqualTo(new Policy(

@@ -39,7 +39,7 @@ class EndpointVoteCollectorTest {
                     100,
                     new Timeouts.Waits(1000, 1000, 10_000),
                     DefaultPolicies.of(Policy.LOSSLESS),
-                    QuorumLossPolicy.HOLD,
+                    QuorumLossPolicy.PEER_LEASE,
                     MassFailureSettings.defaults(HEARTBEAT_TIMEOUT_MILLIS),
                     FailoverCooldown.NONE,
                     10_000,

@@ -194,7 +194,7 @@ class HookRunnerTest {
                 .satisfies(after -> assertThat(after.environment())
                         .containsEntry("HA_HOOK", "after")
                         .containsEntry("HA_KIND", "switchover")
-                        .containsEntry("HA_OUTCOME", "given-up")
+                        .containsEntry("HA_OUTCOME", "aborted")
                         .containsEntry("HA_NEW_PRIMARY", "a")
                         .containsEntry("HA_OUTCOME_REASON", "given up, a stays primary: too slow"));
     }

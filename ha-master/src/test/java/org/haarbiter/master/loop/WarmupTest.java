@@ -20,7 +20,7 @@ class WarmupTest {
             100,
             new Timeouts.Waits(5_000, 1_000, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
-            QuorumLossPolicy.HOLD,
+            QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(500),
             FailoverCooldown.DEFAULTS,
             10_000,

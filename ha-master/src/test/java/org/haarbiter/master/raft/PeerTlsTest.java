@@ -126,7 +126,7 @@ class PeerTlsTest {
         TestCa ca = new TestCa(root, "authority");
         TlsSettings own = ca.issue("m1", "EC", "ip:127.77.0.1,uri:ha-arbiter://eu/master/m1");
         TlsSettings removed = ca.issue("m4", "EC", "ip:127.77.0.1,uri:ha-arbiter://eu/master/m4");
-        Path revokedFile = Files.createFile(root.resolve("refused"));
+        Path revokedFile = Files.createFile(root.resolve("revoked-serials"));
         TlsContext tls = TlsContext.load(
                 new TlsSettings(own.certificate(), own.key(), own.ca(), true, IdentityRules.DEFAULTS, revokedFile));
         HostPort address = RaftCluster.freeAddress();

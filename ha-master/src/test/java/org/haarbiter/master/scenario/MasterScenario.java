@@ -109,7 +109,7 @@ final class MasterScenario {
             1_000,
             new Timeouts.Waits(5_000, 2_000, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
-            QuorumLossPolicy.HOLD,
+            QuorumLossPolicy.PEER_LEASE,
             MassFailureSettings.defaults(1_500),
             FailoverCooldown.NONE,
             10_000,
@@ -328,7 +328,7 @@ final class MasterScenario {
                     replicaWait,
                     new Timeouts.Waits(drain, 2_000, syncReplicaTimeout),
                     policies,
-                    QuorumLossPolicy.HOLD,
+                    QuorumLossPolicy.PEER_LEASE,
                     timeouts.massFailure(),
                     cooldown,
                     timeouts.readMaxLagMillis(),
@@ -647,7 +647,7 @@ final class MasterScenario {
         };
     }
 
-    /** NAME, and removed, primary, replicas, or MEMBER[,MEMBER] fall-back=WORD. */
+    /** NAME, and removed, primary, replicas, or MEMBER[,MEMBER] fallback=WORD. */
     private static Command trafficClassCommand(ScenarioLine line) {
         line.requireAtMost(3);
         String rule = line.argument(1, "rule");
@@ -663,7 +663,7 @@ final class MasterScenario {
                         TrafficClass.Target.MEMBERS,
                         new TreeSet<>(List.of(rule.split(","))),
                         line.oneOf(
-                                TrafficClass.Fallback.class, line.pair(line.argument(2, "fall-back"))[1], "fall-back"));
+                                TrafficClass.Fallback.class, line.pair(line.argument(2, "fallback"))[1], "fallback"));
         };
         return new Command.SetTrafficClass(GROUP, line.argument(0, "name"), trafficClass, "ann", "the sale");
     }

@@ -45,7 +45,7 @@ abstract class TenGroupFixture {
             300,
             new Timeouts.Waits(5_000, 1_000, 10_000),
             DefaultPolicies.of(Policy.LOSSLESS),
-            QuorumLossPolicy.HOLD,
+            QuorumLossPolicy.PEER_LEASE,
             MASS_FAILURE,
             FailoverCooldown.NONE,
             10_000,

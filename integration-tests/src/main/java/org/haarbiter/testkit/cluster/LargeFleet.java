@@ -44,12 +44,12 @@ public final class LargeFleet implements AutoCloseable {
     public static final class Options {
         @Option(
                 names = "--profile",
-                paramLabel = "fast|normal|wide",
+                paramLabel = "fast|normal|wan",
                 description = "timing profile (default: ${DEFAULT-VALUE})")
         public Timing.Profile profile = Timing.Profile.NORMAL;
 
         @Option(
-                names = "--heartbeat-millis",
+                names = "--heartbeat-interval-millis",
                 paramLabel = "N",
                 description =
                         "instead of the profile's, where this machine can't send so many heartbeats; silence and lease grow to fit")
@@ -57,7 +57,7 @@ public final class LargeFleet implements AutoCloseable {
 
         private String settings() {
             Timing defaults = profile.timing();
-            String overrides = ", heartbeat-millis: %d, silence-millis: %d, lease-millis: %d"
+            String overrides = ", heartbeat-interval-millis: %d, heartbeat-timeout-millis: %d, lease-millis: %d"
                     .formatted(
                             heartbeatIntervalMillis,
                             Math.max(defaults.heartbeatTimeoutMillis(), 3 * heartbeatIntervalMillis),

@@ -69,7 +69,7 @@ public final class LoopbackMasters implements AutoCloseable {
         }
         settings.append("""
         data-directory: raft
-        audit-file: switches.jsonl
+        audit-file: audit.jsonl
         dns:
           provider: embedded
           zone: db.test

@@ -297,7 +297,7 @@ public final class MemberFleet implements AutoCloseable {
                 cluster.sentinels().stream().map(item -> "\"" + item + "\"").collect(Collectors.joining(", "));
         HostPort first = clusters.get(0).address();
         StringBuilder text = new StringBuilder("""
-                centre: north
+                site: north
                 caches:
                   north: {sentinels: [%s], group: cache-north, credentials-file: cache-credentials.yaml}
                   south: {sentinels: [%s], group: cache-south, credentials-file: cache-credentials.yaml}

@@ -272,25 +272,27 @@ public final class TestCluster implements AutoCloseable {
                     cluster-id: arena
                     name: m%d
                     %sdata-directory: raft
-                    audit-file: switches.jsonl
+                    audit-file: audit.jsonl
                     %s%s%s
                     timing: {profile: %s}
                     dns:
                       zone: %s
-                      verify-millis: 5000
+                      verify-interval-millis: 5000
                     %s""".formatted(
-                    i,
-                    masterLines,
-                    spec.masterSettings(),
-                    // Most trials strike again and again; without this each strike would wait for longer.
-                    spec.masterSettings().contains("repeated-failover") ? "" : "repeated-failover: {block-millis: 0}\n",
-                    durabilityLines(),
-                    spec.profile(),
-                    ZONE,
-                    (spec.embeddedDns()
-                                    ? embeddedDnsLines(i, dnsAddress, key, keyFile)
-                                    : dnsUpdateLines(dnsAddress, keyFile))
-                            .indent(2)));
+                            i,
+                            masterLines,
+                            spec.masterSettings(),
+                            // Most trials strike again and again; without this each strike would wait for longer.
+                            spec.masterSettings().contains("failover-cooldown")
+                                    ? ""
+                                    : "failover-cooldown: {initial-millis: 0}\n",
+                            durabilityLines(),
+                            spec.profile(),
+                            ZONE,
+                            (spec.embeddedDns()
+                                            ? embeddedDnsLines(i, dnsAddress, key, keyFile)
+                                            : dnsUpdateLines(dnsAddress, keyFile))
+                                    .indent(2)));
             masters.put("m" + i, process("m" + i, "ha-master", file, masterHost(i), directory.resolve("log")));
         }
     }
@@ -557,7 +559,7 @@ public final class TestCluster implements AutoCloseable {
                   tools-directory: %s
                   stop-command: %s
                   start-command: %s
-                  copy-port: 17600
+                  backup-port: 17600
                 """.formatted(server.toolsDir().toAbsolutePath(), server.stopCommand(), server.startCommand());
     }
 
@@ -879,7 +881,7 @@ public final class TestCluster implements AutoCloseable {
 
     /** Waits until a master's audit file holds all the given texts. A follower writes them a moment after the leader. */
     public void awaitAudited(String master, Duration timeout, String... texts) throws IOException {
-        Path file = spec.workDir().resolve(master).resolve("switches.jsonl");
+        Path file = spec.workDir().resolve(master).resolve("audit.jsonl");
         long deadline = System.nanoTime() + timeout.toNanos();
         while (!Stream.of(texts).allMatch(Files.readString(file)::contains)) {
             if (System.nanoTime() - deadline > 0) {

@@ -144,7 +144,7 @@ public record TestClusterSpec(
                 3,
                 engine == Engine.ELASTICSEARCH ? "normal" : "fast",
                 engine.mayBeLossless() ? "lossless" : "bounded",
-                engine == Engine.ELASTICSEARCH ? "drain-millis: 60000\n" : "");
+                engine == Engine.ELASTICSEARCH ? "drain-timeout-millis: 60000\n" : "");
     }
 
     /** A copy of this plan with another number of servers; 2 to 9. */

@@ -722,7 +722,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         startDivergedGroup();
         EngineNode<S> oldPrimary = nodes.get(0);
         String primaryPosition = nodes.get(1).probe().received();
-        Path directory = workDir.resolve("surplus");
+        Path directory = workDir.resolve("errant-transactions");
         assertThatThrownBy(() -> nodes.get(1).engine.exportErrantTransactions("", directory, EngineNode.TIMEOUT))
                 .isInstanceOf(EngineException.class)
                 .hasMessageContaining("must be fenced");

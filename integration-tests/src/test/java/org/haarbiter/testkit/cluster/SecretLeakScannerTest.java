@@ -31,8 +31,8 @@ class SecretLeakScannerTest {
     @Test
     void passwordInAuditLogOrResponseIsFound() throws IOException {
         String text = "{\"text\":\"" + TestAccount.REPLICATION.password() + "\"}\n";
-        Files.writeString(Files.createDirectories(workDir.resolve("m1")).resolve("switches.jsonl"), text);
-        assertThatThrownBy(() -> SecretLeakScanner.assertNoLeaks(workDir)).hasMessageContaining("switches.jsonl:1");
+        Files.writeString(Files.createDirectories(workDir.resolve("m1")).resolve("audit.jsonl"), text);
+        assertThatThrownBy(() -> SecretLeakScanner.assertNoLeaks(workDir)).hasMessageContaining("audit.jsonl:1");
         assertThatThrownBy(() -> SecretLeakScanner.assertNoLeaks("hactl status", text))
                 .hasMessageContaining("hactl status:1");
     }

@@ -219,7 +219,7 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(
                     403,
                     "the request is for host '" + untrustedHost
-                            + "' (must be an address, localhost, or one of 'names' in the service's settings)");
+                            + "' (must be an address, localhost, or one of 'allowed-hosts' in the service's settings)");
         }
         if (route.equals(METRICS)) {
             return metrics(exchange);

@@ -20,9 +20,9 @@ public final class AnomalyReport {
 
     /** The kinds of remarks. */
     public enum Kind {
-        /** A member has more accounts than {@code audit.most-accounts}. */
+        /** A member has more accounts than {@code audit.max-accounts}. */
         TOO_MANY_ACCOUNTS,
-        /** More members than {@code audit.most-former-members} have given an account up. */
+        /** More members than {@code audit.max-former-members} have given an account up. */
         FREQUENT_REBINDING,
         /** An account has been reserved for an hour, so that nobody can bind it. */
         STALE_RESERVATION;

@@ -63,7 +63,7 @@ class MemberServerTest {
                 directory.resolve("member.yaml"), """
                 listen: "%s"
                 credentials-file: member-credentials.yaml
-                patience-millis: %d
+                retry-timeout-millis: %d
                 groups: {a: {writes: 127.0.0.1, port: %d, buckets: 0-4095}}
                 """.formatted(listen, GRACE_MILLIS, unresponsive.getLocalPort())));
         ShardStore shards = new ShardStore(settings, settings.access().graceMillis());

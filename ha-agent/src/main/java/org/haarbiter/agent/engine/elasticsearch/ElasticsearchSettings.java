@@ -62,9 +62,9 @@ public record ElasticsearchSettings(
         if (aliases.isEmpty()) {
             throw new IllegalArgumentException("aliases: none (must be at least one)");
         }
-        ServerTimeouts.requireAtLeast("hung-millis", probeTimeoutMillis, 100);
-        ServerTimeouts.requireAtLeast("election-millis", electionTimeoutMillis, 100);
-        ServerTimeouts.requireAtLeast("watch-millis", processPollIntervalMillis, 1);
+        ServerTimeouts.requireAtLeast("probe-timeout-millis", probeTimeoutMillis, 100);
+        ServerTimeouts.requireAtLeast("election-timeout-millis", electionTimeoutMillis, 100);
+        ServerTimeouts.requireAtLeast("process-poll-interval-millis", processPollIntervalMillis, 1);
     }
 
     /** Reads the section {@code server}, and notes each mistake there. */
@@ -81,11 +81,12 @@ public record ElasticsearchSettings(
                 section.strings("aliases", 1, 100, INDEX_NAME, "names of aliases, in lower case"),
                 section.string("checkpoint-index", "ha-checkpoint", INDEX_NAME, "a name of an index, in lower case"),
                 section.intAt(
-                        "hung-millis",
+                        "probe-timeout-millis",
                         Math.max(MIN_JVM_PROBE_TIMEOUT_MILLIS, timing.probeTimeoutMillis()),
                         100,
                         600_000),
-                section.intAt("election-millis", 4 * Math.max(500, timing.heartbeatTimeoutMillis()), 100, 600_000),
+                section.intAt(
+                        "election-timeout-millis", 4 * Math.max(500, timing.heartbeatTimeoutMillis()), 100, 600_000),
                 timing.processPollIntervalMillis(),
                 context.secure());
     }

@@ -241,7 +241,7 @@ public final class MemoryEngine implements Engine {
             return null;
         }
         Path file = directory.resolve(
-                "surplus-" + server.serverId() + "-" + Integer.toHexString(positions.hashCode()) + ".txt");
+                "errant-" + server.serverId() + "-" + Integer.toHexString(positions.hashCode()) + ".txt");
         try {
             Files.createDirectories(directory);
             Path part = file.resolveSibling(file.getFileName() + ".part");

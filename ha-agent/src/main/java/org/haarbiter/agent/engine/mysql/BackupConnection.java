@@ -206,7 +206,7 @@ final class BackupConnection implements AutoCloseable {
         byte[] magic = new byte[MAGIC.length];
         in.readFully(magic);
         if (!Arrays.equals(magic, MAGIC)) {
-            throw new IOException("the other end isn't an agent that makes copies (check copy-port and tls)");
+            throw new IOException("the other end isn't an agent that makes copies (check backup-port and tls)");
         }
         int formatVersion = in.readInt();
         byte[] nonce = new byte[NONCE_BYTES];

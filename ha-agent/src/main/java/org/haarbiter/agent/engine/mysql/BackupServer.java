@@ -57,7 +57,7 @@ final class BackupServer implements AutoCloseable {
         return thread;
     });
     private final Semaphore transferSlot = new Semaphore(1);
-    private final Thread acceptThread = new Thread(this::run, "copy-port");
+    private final Thread acceptThread = new Thread(this::run, "backup-port");
     private final Thread watchdogThread = new Thread(this::enforceTimeouts, "copy-watch");
     private volatile boolean closed;
     private volatile @Nullable Problem unavailable;
@@ -141,7 +141,7 @@ final class BackupServer implements AutoCloseable {
                             "No member can be rebuilt from this one, because the agent cannot listen on "
                                     + settings.address().host() + ":"
                                     + settings.rebuild().backupPort() + " (" + e.getMessage() + ").",
-                            "Check server.copy-port in the agent's settings.");
+                            "Check server.backup-port in the agent's settings.");
                     LOG.warn("{}", unavailable);
                     LockSupport.parkNanos(this, RETRY_NANOS);
                 }

@@ -107,7 +107,7 @@ final class ErrantTransactionExporter {
      */
     ErrantTransactions export(String serverId, List<Path> logs, Path directory, long deadlineNanos)
             throws EngineException {
-        Path file = directory.resolve("surplus-" + serverId + "-" + digest(selection.key()) + ".sql");
+        Path file = directory.resolve("errant-" + serverId + "-" + digest(selection.key()) + ".sql");
         Path partialFile = directory.resolve(file.getFileName() + ".part");
         try {
             if (!Files.exists(file)) {

@@ -91,7 +91,7 @@ final class MariadbBackupRestore {
         if (stopCommand == null || startCommand == null || settings.rebuild().backupPort() == 0) {
             throw new EngineException(operation + ": the agent's settings lack "
                     + (settings.rebuild().backupPort() == 0
-                            ? "copy-port"
+                            ? "backup-port"
                             : "server.stop-command or server.start-command"));
         }
         Path backupTool = rebuilds.tools().find("mariadb-backup");

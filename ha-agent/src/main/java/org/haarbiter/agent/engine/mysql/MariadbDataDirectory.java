@@ -51,7 +51,7 @@ final class MariadbDataDirectory {
     MariadbDataDirectory(Path data, ExternalTools tools, String operation, long deadlineNanos) throws EngineException {
         this.data = data;
         this.incoming = data.resolve(AGENT_PREFIX + "incoming");
-        this.oldData = data.resolve(AGENT_PREFIX + "before");
+        this.oldData = data.resolve(AGENT_PREFIX + "old-data");
         this.operation = operation;
         this.deadline = deadlineNanos;
         try {

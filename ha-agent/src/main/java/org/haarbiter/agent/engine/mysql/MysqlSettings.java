@@ -86,7 +86,7 @@ public record MysqlSettings(
                 section.has("tools-directory") ? section.path("tools-directory") : null,
                 stopCommand,
                 startCommand,
-                section.intAt("copy-port", 0, 1, 65_535),
+                section.intAt("backup-port", 0, 1, 65_535),
                 tls);
     }
 

@@ -59,7 +59,7 @@ final class RdbExporter {
             return null;
         }
         // The same for the same surplus: the primary may have gone on meanwhile, but never has this.
-        String name = "surplus-" + settings.address().toString().replaceAll("[^0-9A-Za-z.]", "-") + "-"
+        String name = "errant-" + settings.address().toString().replaceAll("[^0-9A-Za-z.]", "-") + "-"
                 + info.history()
                         .id()
                         .substring(0, Math.min(12, info.history().id().length())) + "-"

@@ -203,7 +203,7 @@ class BackupConnectionTest {
         TestCa ca = new TestCa(directory, "ours");
         TlsSettings donorFiles = ca.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a");
         TlsSettings stolenFiles = ca.issue("thief", "EC", "ip:127.0.0.2,uri:ha-arbiter://eu/agent/orders/b");
-        Path revocationFile = Files.createFile(directory.resolve("refused"));
+        Path revocationFile = Files.createFile(directory.resolve("revoked-serials"));
         TlsContext donorTls = TlsContext.load(new TlsSettings(
                 donorFiles.certificate(),
                 donorFiles.key(),

@@ -126,7 +126,7 @@ final class MemberCommands {
                     + " would be left (first bring another one up"
                     + (group.policy().onNoSyncReplica() == NoSyncReplicaPolicy.BLOCK
                             ? ", or let writes go on without: hactl group set " + group.name()
-                                    + " --on-no-acknowledger degrade --reason ...)"
+                                    + " --on-no-sync-replica degrade --reason ...)"
                             : ")"));
         }
         if (member.status() == MembershipStatus.FOLLOWING

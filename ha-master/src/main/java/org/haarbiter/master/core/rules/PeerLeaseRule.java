@@ -24,7 +24,7 @@ final class PeerLeaseRule {
         // Nobody goes on by a list before the log knows of one, and each list that is given from then on has all of
         // these.
         boolean firstList = group.peers().isEmpty()
-                && snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.HOLD
+                && snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.PEER_LEASE
                 && desiredPeers.stream().allMatch(snapshot::acceptsPeerRequests);
         if (!firstList && snapshot.replicasAttaching()) {
             return new Skip("replicas attach to " + group.primary() + " first");

@@ -64,7 +64,7 @@ final class SemiSyncRules {
                 ? new Fire(
                         new Degraded(group.name(), group.epoch(), evidence, snapshot.timestampMillis()),
                         "commits go on without acknowledgement: " + evidence)
-                : new Skip(evidence + "; writes wait, since on-no-acknowledger is "
+                : new Skip(evidence + "; writes wait, since on-no-sync-replica is "
                         + policy.name().toLowerCase(Locale.ROOT));
     }
 

@@ -96,6 +96,6 @@ public record Policy(
     }
 
     private String describeNoSyncReplica() {
-        return ", on-no-acknowledger " + onNoSyncReplica.name().toLowerCase(Locale.ROOT);
+        return ", on-no-sync-replica " + onNoSyncReplica.name().toLowerCase(Locale.ROOT);
     }
 }
