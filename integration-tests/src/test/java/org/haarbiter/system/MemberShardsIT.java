@@ -43,8 +43,8 @@ import org.haarbiter.member.jobs.CorruptionInjector;
 import org.haarbiter.member.jobs.OutboxRelay;
 import org.haarbiter.member.load.LedgerChecker;
 import org.haarbiter.member.load.LedgerEntry;
+import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.ShardStore;
-import org.haarbiter.member.store.ShardStore.MemberVersion;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.ReplicatedGroup;
@@ -124,10 +124,13 @@ class MemberShardsIT {
         SqlServer primary = startPrimary("127.0.212.1");
         MemberSettings settings = createAllSchemas(primary);
         ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
-        Bindings bindings = new Bindings(shards, MemberServer::logUnfinished);
-        assertThat(List.of(shards.create(1, "m1"), shards.create(1, "m1"), shards.create(1, "m2")))
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
+        assertThat(List.of(
+                        shards.members().create(1, "m1"),
+                        shards.members().create(1, "m1"),
+                        shards.members().create(1, "m2")))
                 .containsExactly(1L, 1L, 0L);
-        assertThat(shards.create(2, "m2")).isEqualTo(1);
+        assertThat(shards.members().create(2, "m2")).isEqualTo(1);
 
         assertThat(bindings.bind(1, ANNA, "key-a")).isEqualTo(new BindResponse(Result.BOUND, 2));
         assertThat(bindings.bind(1, ANNA, "key-a")).isEqualTo(new BindResponse(Result.BOUND, 2));
@@ -141,12 +144,12 @@ class MemberShardsIT {
 
         Account earlyAccount = new Account("other", "carla");
         assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.NO_MEMBER);
-        assertThat(shards.create(3, "m3")).isEqualTo(1);
+        assertThat(shards.members().create(3, "m3")).isEqualTo(1);
         assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.VOID);
-        assertThat(shards.resolveToken(3, earlyAccount, "key-f")).isEqualTo(TokenState.USED);
+        assertThat(shards.bindings().resolveToken(3, earlyAccount, "key-f")).isEqualTo(TokenState.USED);
         assertThat(bindings.bind(3, earlyAccount, "key-f").result()).isEqualTo(Result.VOID);
         assertThat(bindings.bind(3, earlyAccount, "key-g")).isEqualTo(new BindResponse(Result.BOUND, 2));
-        assertThat(shards.resolveToken(3, earlyAccount, "key-g")).isEqualTo(TokenState.BOUND);
+        assertThat(shards.bindings().resolveToken(3, earlyAccount, "key-g")).isEqualTo(TokenState.BOUND);
 
         assertThat(bindings.unbind(1, ANNA, "off")).isEqualTo(new BindResponse(Result.FREE, 3));
         assertThat(bindings.unbind(1, ANNA, "off")).isEqualTo(new BindResponse(Result.FREE, 3));
@@ -155,7 +158,7 @@ class MemberShardsIT {
                 .isEqualTo(new BindResponse(Result.BOUND, 3));
         for (long member = 1; member <= 3; member++) {
             long version = member == 3 ? 2 : 3;
-            assertThat(shards.outbox(settings.shards().ofMember(member), "cache-north", -1, 10))
+            assertThat(shards.outbox().pending(settings.shards().ofMember(member), "cache-north", -1, 10))
                     .contains(new MemberVersion(member, version));
         }
         Path plainFile = workDir.resolve("plain.yaml");
@@ -179,7 +182,7 @@ class MemberShardsIT {
         AnomalyReport report = new AnomalyReport(settings, shards);
         Account reusedAccount = new Account("wanders", "dora");
         for (long member = 100; member <= 102; member++) {
-            assertThat(shards.create(member, "m" + member)).isEqualTo(1);
+            assertThat(shards.members().create(member, "m" + member)).isEqualTo(1);
             assertThat(bindings.bind(member, reusedAccount, "on-" + member).result())
                     .isEqualTo(Result.BOUND);
             assertThat(bindings.unbind(member, reusedAccount, "off-" + member).result())
@@ -204,7 +207,8 @@ class MemberShardsIT {
                 .containsExactly(AnomalyReport.Kind.TOO_MANY_ACCOUNTS);
         report.record(report.find());
 
-        assertThat(shards.reserve(reusedAccount, 102, "dies").settled()).isFalse();
+        assertThat(shards.bindings().reserve(reusedAccount, 102, "dies").settled())
+                .isFalse();
         assertThat(report.find()).hasSize(1);
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
@@ -238,7 +242,8 @@ class MemberShardsIT {
         audit.unlockAllExcept(audit.run());
         assertThat(get(account)).contains(" is locked: ");
         // Where the one gives it up whom the account's shard names, it is the other one's, and nobody else's.
-        long owner = Objects.requireNonNull(shards.owner(duplicate.account())).member();
+        long owner = Objects.requireNonNull(shards.bindings().owner(duplicate.account()))
+                .member();
         assertThat(bindings.unbind(owner, duplicate.account(), "gives-up").result())
                 .isEqualTo(Result.FREE);
         assertThat(bindings.bind(1, duplicate.account(), "third").result()).isEqualTo(Result.HELD);
@@ -321,8 +326,8 @@ class MemberShardsIT {
         SqlServer primary = startPrimary("127.0.212.1");
         MemberSettings settings = createAllSchemas(primary);
         ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
-        Bindings bindings = new Bindings(shards, MemberServer::logUnfinished);
-        assertThat(shards.create(1, "m1")).isEqualTo(1);
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
+        assertThat(shards.members().create(1, "m1")).isEqualTo(1);
         assertThat(bindings.bind(1, BERTA, "key-a").result()).isEqualTo(Result.BOUND);
         shards.executeUnchecked(settings.shards().ofAccount(BERTA), "DELETE FROM {}.owner");
 
@@ -380,7 +385,7 @@ class MemberShardsIT {
             ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
             URI url = serve(settings, shards);
             long healthyMember = nextMemberOf(settings, "a", 1);
-            assertThat(shards.create(healthyMember, "m")).isEqualTo(1);
+            assertThat(shards.members().create(healthyMember, "m")).isEqualTo(1);
             assertThat(status(url, healthyMember).join()).isEqualTo(200);
             List<CompletableFuture<Integer>> stalledRequests = new ArrayList<>();
             long stalledMember = 0;
@@ -410,6 +415,7 @@ class MemberShardsIT {
         SqlServer replica = startPrimary("127.0.212.2");
         for (SqlServer server : List.of(primary, replica)) {
             assertThat(register(new ShardStore(createAllSchemas(server), TIMEOUT_MILLIS))
+                            .members()
                             .create(1, "m1"))
                     .isEqualTo(1);
         }
@@ -421,11 +427,11 @@ class MemberShardsIT {
                                 primary.address().port())));
         ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
         URI url = serve(settings, shards);
-        assertThat(new Bindings(shards, MemberServer::logUnfinished)
+        assertThat(new Bindings(shards.bindings(), MemberServer::logUnfinished)
                         .bind(1, BERTA, "key-a")
                         .version())
                 .isEqualTo(2);
-        assertThat(shards.create(2, "m2")).isEqualTo(1);
+        assertThat(shards.members().create(2, "m2")).isEqualTo(1);
 
         // The first connection may be late on a busy machine; the primary answers then.
         await("the replica answers with its version", () -> read(url, 1, 1).matches("replica .*\"version\":1,.*"));
@@ -438,7 +444,7 @@ class MemberShardsIT {
     /** Returns where members are asked for. */
     private URI serve(MemberSettings settings, ShardStore shards) throws IOException {
         DerivedStores stores = register(new DerivedStores(settings));
-        Bindings bindings = new Bindings(shards, MemberServer::logUnfinished);
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
         OutboxRelay relay = register(new OutboxRelay(settings, shards, bindings, stores, null));
         MemberServer server = register(new MemberServer(settings, shards, bindings, stores, relay));
         return URI.create("http://" + server.address() + "/members/");

@@ -213,7 +213,7 @@ public final class MemberMain implements Runnable {
         try (ShardStore shards = new ShardStore(
                         settings, Math.max(graceMillis, settings.access().graceMillis()));
                 DerivedStores stores = new DerivedStores(settings)) {
-            return action.run(settings, shards, new Bindings(shards, MemberServer::logUnfinished), stores);
+            return action.run(settings, shards, new Bindings(shards.bindings(), MemberServer::logUnfinished), stores);
         }
     }
 
@@ -332,7 +332,7 @@ public final class MemberMain implements Runnable {
         }
         try {
             for (Shard shard : settings.shards().shards()) {
-                shards.requeueAll(shard, store);
+                shards.outbox().requeueAll(shard, store);
             }
         } catch (ShardException e) {
             throw new DerivedStoreException("the shards can't send everything again: " + e.getMessage(), e);
@@ -560,7 +560,7 @@ public final class MemberMain implements Runnable {
                 }
                 boolean repaired = repair && audit.repair(finding);
                 (repaired ? fixed : unresolved).add(finding);
-                Bindings.Owner owner = repaired ? null : shards.owner(finding.account());
+                Bindings.Owner owner = repaired ? null : shards.bindings().owner(finding.account());
                 String otherOwner =
                         owner == null || owner.member() == finding.member() ? "" : " and member " + owner.member();
                 lines.add(finding.kind().label() + " " + finding.account() + ", member " + finding.member() + otherOwner
@@ -600,23 +600,24 @@ public final class MemberMain implements Runnable {
         Account account = new Account(platform, name);
         return withLongGrace((settings, shards, bindings, stores) -> {
             for (long member : List.of(keptMember, unbindFrom)) {
-                if (shards.lookup(member, account).result() != Result.BOUND) {
+                if (shards.bindings().lookup(member, account).result() != Result.BOUND) {
                     throw usageError("member " + member + " hasn't " + account + " ('member audit' says who has)");
                 }
             }
             BindResponse unused =
                     bindings.unbind(unbindFrom, account, UUID.randomUUID().toString());
-            if (!shards.restore(account, keptMember)) {
+            if (!shards.bindings().restore(account, keptMember)) {
                 throw usageError(
                         account + " belongs to a third member, or is being bound ('member audit' says to whom)");
             }
-            shards.unlock(account);
-            shards.recordFinding(
-                    ConsistencyAudit.Kind.DUPLICATE_BINDING.label(),
-                    account,
-                    unbindFrom,
-                    true,
-                    "member " + keptMember + " keeps it: " + reason);
+            shards.audit().unlock(account);
+            shards.audit()
+                    .recordFinding(
+                            ConsistencyAudit.Kind.DUPLICATE_BINDING.label(),
+                            account,
+                            unbindFrom,
+                            true,
+                            "member " + keptMember + " keeps it: " + reason);
             print(account, account + " is member " + keptMember + "'s alone: " + reason);
             return 0;
         });

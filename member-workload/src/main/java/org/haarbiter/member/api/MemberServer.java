@@ -332,7 +332,7 @@ public final class MemberServer implements AutoCloseable {
             long version = 0;
             // Among a billion members two may get the same number: the later one takes the next.
             for (id = Math.max(1, ByteBuffer.wrap(hash).getLong() >>> 1); version == 0; id++) {
-                version = shards.create(id, token);
+                version = shards.members().create(id, token);
             }
             id--;
             relay.onChanged(id);
@@ -360,7 +360,7 @@ public final class MemberServer implements AutoCloseable {
         long startNanos = System.nanoTime();
         MemberProfile member;
         try {
-            member = shards.member(id);
+            member = shards.members().get(id);
         } catch (ShardException e) {
             fromReplica = readFromReplica(id, minVersion);
             if (fromReplica != null) {
@@ -389,7 +389,7 @@ public final class MemberServer implements AutoCloseable {
     /** Reads a member from a replica. The result isn't cached: it may be older than the version that the cache had. */
     private @Nullable ApiResponse readFromReplica(long member, long minVersion) {
         try {
-            MemberProfile found = shards.readFromReplica(member);
+            MemberProfile found = shards.members().readFromReplica(member);
             return found == null || found.version() < minVersion
                     ? null
                     : new ApiResponse(200, MemberDocument.of(found).body(), "replica");
@@ -435,7 +435,7 @@ public final class MemberServer implements AutoCloseable {
     }
 
     private ApiResponse account(Account account) throws RejectedException, ShardException {
-        if (shards.locked(account)) {
+        if (shards.audit().locked(account)) {
             throw new RejectedException(
                     409, account + " is locked: two members have it, and a person must decide whose it is");
         }

@@ -7,9 +7,10 @@ import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.store.AuditStore;
+import org.haarbiter.member.store.AuditStore.FormerMembers;
+import org.haarbiter.member.store.BindingRow;
 import org.haarbiter.member.store.ShardStore;
-import org.haarbiter.member.store.ShardStore.BindingRow;
-import org.haarbiter.member.store.ShardStore.FormerMembers;
 
 /** Finds cases that break no rule but still need an operator's attention. An audit only reports them. For any thread. */
 public final class AnomalyReport {
@@ -59,17 +60,17 @@ public final class AnomalyReport {
                 break;
             }
             findManyAccounts(shard, anomalies);
-            for (FormerMembers item : shards.formerMembers(
-                    shard, settings.thresholds().maxFormerMembers(), ConsistencyAudit.MAX_FINDINGS)) {
+            for (FormerMembers item : shards.audit()
+                    .formerMembers(shard, settings.thresholds().maxFormerMembers(), ConsistencyAudit.MAX_FINDINGS)) {
                 anomalies.add(new Anomaly(
                         Kind.FREQUENT_REBINDING,
                         item.account(),
                         item.member(),
                         item.members() + " members have given up " + item.account() + " within "
-                                + ShardStore.FORMER_RETENTION_DAYS + " days"));
+                                + AuditStore.FORMER_RETENTION_DAYS + " days"));
             }
-            for (BindingRow item :
-                    shards.abandonedReservations(shard, STALE_RESERVATION_SECONDS, 0, ConsistencyAudit.MAX_FINDINGS)) {
+            for (BindingRow item : shards.bindings()
+                    .abandonedReservations(shard, STALE_RESERVATION_SECONDS, 0, ConsistencyAudit.MAX_FINDINGS)) {
                 anomalies.add(new Anomaly(
                         Kind.STALE_RESERVATION,
                         item.account(),
@@ -84,10 +85,10 @@ public final class AnomalyReport {
     /** Writes the remarks into the table {@code finding}, and drops former members that are too old to be reported. */
     public void record(List<Anomaly> anomalies) throws ShardException {
         for (Anomaly item : anomalies) {
-            shards.recordFinding(item.kind().label(), item.account(), item.member(), false, item.message());
+            shards.audit().recordFinding(item.kind().label(), item.account(), item.member(), false, item.message());
         }
         for (Shard shard : settings.shards().shards()) {
-            shards.purgeFormerMembers(shard);
+            shards.audit().purgeFormerMembers(shard);
         }
     }
 
@@ -95,7 +96,7 @@ public final class AnomalyReport {
         int maxAccounts = settings.thresholds().maxAccounts();
         long member = Long.MIN_VALUE;
         int accounts = 0;
-        List<BindingRow> page = shards.bindings(shard, member, "", PAGE_SIZE);
+        List<BindingRow> page = shards.audit().bindings(shard, member, "", PAGE_SIZE);
         while (!page.isEmpty() && anomalies.size() < ConsistencyAudit.MAX_FINDINGS) {
             for (BindingRow binding : page) {
                 accounts = binding.member() == member ? accounts + 1 : 1;
@@ -108,8 +109,8 @@ public final class AnomalyReport {
                             "member " + member + " has more than " + maxAccounts + " accounts"));
                 }
             }
-            page = shards.bindings(
-                    shard, member, page.get(page.size() - 1).account().platform(), PAGE_SIZE);
+            page = shards.audit()
+                    .bindings(shard, member, page.get(page.size() - 1).account().platform(), PAGE_SIZE);
         }
     }
 }

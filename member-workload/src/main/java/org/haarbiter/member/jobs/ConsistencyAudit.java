@@ -20,9 +20,9 @@ import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.store.BindingRow;
+import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.ShardStore;
-import org.haarbiter.member.store.ShardStore.BindingRow;
-import org.haarbiter.member.store.ShardStore.MemberVersion;
 import org.jspecify.annotations.Nullable;
 
 /** Compares the members' accounts with the accounts' owners, over all shards. */
@@ -97,10 +97,10 @@ public final class ConsistencyAudit {
     public void findStale(StaleVisitor visitor) throws ShardException, DerivedStoreException {
         for (Shard shard :
                 stores.all().isEmpty() ? List.<Shard>of() : settings.shards().shards()) {
-            List<MemberVersion> page = shards.members(shard, 0, MEMBER_PAGE_SIZE);
+            List<MemberVersion> page = shards.members().versionsAfter(shard, 0, MEMBER_PAGE_SIZE);
             while (!page.isEmpty()) {
-                List<MemberProfile> members = shards.members(
-                        shard, page.stream().map(MemberVersion::member).toList());
+                List<MemberProfile> members = shards.members()
+                        .getAll(shard, page.stream().map(MemberVersion::member).toList());
                 for (String store : stores.all().keySet()) {
                     for (StaleMember item : compare(store, members)) {
                         if (!visitor.visit(item)) {
@@ -108,7 +108,8 @@ public final class ConsistencyAudit {
                         }
                     }
                 }
-                page = shards.members(shard, page.get(page.size() - 1).member(), MEMBER_PAGE_SIZE);
+                page = shards.members()
+                        .versionsAfter(shard, page.get(page.size() - 1).member(), MEMBER_PAGE_SIZE);
             }
         }
     }
@@ -130,7 +131,7 @@ public final class ConsistencyAudit {
 
     /** Checks again, and returns whether the copy is still wrong in the same way. */
     public boolean persists(StaleMember previous) throws ShardException, DerivedStoreException {
-        List<MemberProfile> member = shards.members(List.of(previous.member()));
+        List<MemberProfile> member = shards.members().getAll(List.of(previous.member()));
         return !member.isEmpty()
                 && compare(previous.store(), member).stream()
                         .anyMatch(current -> current.storedVersion() == previous.storedVersion()
@@ -141,10 +142,10 @@ public final class ConsistencyAudit {
     /** Writes a member to a copy again, if the copy has an older version, or a version that the shard has lost. */
     public void repair(StaleMember stale) throws ShardException, DerivedStoreException {
         if (stale.storedVersion() > stale.version()) {
-            shards.advanceVersionPast(stale.member(), stale.storedVersion());
+            shards.members().advanceVersionPast(stale.member(), stale.storedVersion());
         }
         DerivedStore store = stores.all().get(stale.store());
-        MemberProfile current = shards.member(stale.member());
+        MemberProfile current = shards.members().get(stale.member());
         if (store != null && current != null) {
             store.put(List.of(MemberDocument.of(current)));
         }
@@ -159,21 +160,22 @@ public final class ConsistencyAudit {
         LookupBatcher owners = new LookupBatcher(findings, this::checkOwners);
         LookupBatcher members = new LookupBatcher(findings, this::checkBindings);
         for (Shard shard : settings.shards().shards()) {
-            List<BindingRow> page = shards.bindings(shard, Long.MIN_VALUE, "", PAGE_SIZE);
+            List<BindingRow> page = shards.audit().bindings(shard, Long.MIN_VALUE, "", PAGE_SIZE);
             while (!page.isEmpty() && findings.size() < MAX_FINDINGS) {
                 for (BindingRow binding : page) {
                     owners.add(settings.shards().ofAccount(binding.account()), binding);
                 }
                 BindingRow last = page.get(page.size() - 1);
-                page = shards.bindings(shard, last.member(), last.account().platform(), PAGE_SIZE);
+                page = shards.audit()
+                        .bindings(shard, last.member(), last.account().platform(), PAGE_SIZE);
             }
-            page = shards.owners(shard, "", "", PAGE_SIZE);
+            page = shards.audit().owners(shard, "", "", PAGE_SIZE);
             while (!page.isEmpty() && findings.size() < MAX_FINDINGS) {
                 for (BindingRow ownership : page) {
                     members.add(settings.shards().ofMember(ownership.member()), ownership);
                 }
                 Account last = page.get(page.size() - 1).account();
-                page = shards.owners(shard, last.platform(), last.name(), PAGE_SIZE);
+                page = shards.audit().owners(shard, last.platform(), last.name(), PAGE_SIZE);
             }
         }
         owners.flush();
@@ -188,8 +190,9 @@ public final class ConsistencyAudit {
 
     /** Checks a finding's account again, and returns its present fault; null if there is none. */
     private @Nullable Finding recheck(Finding finding) throws ShardException {
-        Owner owner = shards.owner(finding.account());
-        boolean bound = shards.lookup(finding.member(), finding.account()).result() == Result.BOUND;
+        Owner owner = shards.bindings().owner(finding.account());
+        boolean bound =
+                shards.bindings().lookup(finding.member(), finding.account()).result() == Result.BOUND;
         return evaluate(finding.account(), finding.member(), bound, owner == null ? null : owner.member());
     }
 
@@ -211,15 +214,15 @@ public final class ConsistencyAudit {
     }
 
     private List<@Nullable Finding> checkOwners(Shard shard, List<BindingRow> bound) throws ShardException {
-        Map<Account, Long> owners =
-                shards.owners(shard, bound.stream().map(BindingRow::account).toList());
+        Map<Account, Long> owners = shards.audit()
+                .owners(shard, bound.stream().map(BindingRow::account).toList());
         return bound.stream()
                 .map(item -> evaluate(item.account(), item.member(), true, owners.get(item.account())))
                 .toList();
     }
 
     private List<@Nullable Finding> checkBindings(Shard shard, List<BindingRow> owned) throws ShardException {
-        Set<BindingRow> bound = shards.bound(shard, owned);
+        Set<BindingRow> bound = shards.audit().bound(shard, owned);
         return owned.stream()
                 .map(item -> evaluate(item.account(), item.member(), bound.contains(item), item.member()))
                 .toList();
@@ -278,9 +281,9 @@ public final class ConsistencyAudit {
         boolean fixed = fix(finding);
         // An account that changed hands during the audit looks the same, once.
         if (!fixed && recheck(finding) != null) {
-            shards.lock(finding.account());
+            shards.audit().lock(finding.account());
         }
-        shards.recordFinding(finding.kind().label(), finding.account(), finding.member(), fixed, "audit");
+        shards.audit().recordFinding(finding.kind().label(), finding.account(), finding.member(), fixed, "audit");
         return fixed;
     }
 
@@ -298,9 +301,9 @@ public final class ConsistencyAudit {
                 .map(Finding::account)
                 .collect(Collectors.toSet());
         for (Shard shard : settings.shards().shards()) {
-            for (BindingRow locked : shards.locked(shard)) {
+            for (BindingRow locked : shards.audit().locked(shard)) {
                 if (!conflicting.contains(locked.account())) {
-                    shards.unlock(locked.account());
+                    shards.audit().unlock(locked.account());
                 }
             }
         }
@@ -312,6 +315,6 @@ public final class ConsistencyAudit {
             return true;
         }
         // Of two members the other one may have given it up meanwhile.
-        return shards.restore(finding.account(), finding.member());
+        return shards.bindings().restore(finding.account(), finding.member());
     }
 }

@@ -26,9 +26,9 @@ import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.derived.RedisCache;
+import org.haarbiter.member.store.BindingRow;
+import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.ShardStore;
-import org.haarbiter.member.store.ShardStore.BindingRow;
-import org.haarbiter.member.store.ShardStore.MemberVersion;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -147,7 +147,8 @@ public final class OutboxRelay implements AutoCloseable {
      * no bound, and its version could stay for an hour.
      */
     public void onCacheMiss(long member) {
-        boolean unused = !stores.caches().isEmpty() && !shards.isUnresponsive(member) && missedMembers.offer(member);
+        boolean unused =
+                !stores.caches().isEmpty() && !shards.members().isUnresponsive(member) && missedMembers.offer(member);
     }
 
     private void publish(BlockingQueue<Long> members, Consumer<List<MemberDocument>> sink) {
@@ -170,7 +171,7 @@ public final class OutboxRelay implements AutoCloseable {
     private void publish(Shard shard, List<Long> members, Consumer<List<MemberDocument>> sink) {
         long startNanos = System.nanoTime();
         try {
-            List<MemberDocument> documents = shards.members(shard, members).stream()
+            List<MemberDocument> documents = shards.members().getAll(shard, members).stream()
                     .map(MemberDocument::of)
                     .toList();
             if (System.nanoTime() - startNanos < FILL_TIMEOUT_NANOS) {
@@ -182,7 +183,7 @@ public final class OutboxRelay implements AutoCloseable {
     }
 
     private List<MemberDocument> loadDocuments(Collection<Long> members) throws ShardException {
-        return shards.members(members).stream().map(MemberDocument::of).toList();
+        return shards.members().getAll(members).stream().map(MemberDocument::of).toList();
     }
 
     private void sweep() {
@@ -200,7 +201,7 @@ public final class OutboxRelay implements AutoCloseable {
                     throttle(System.nanoTime() - startNanos);
                     continue;
                 }
-                for (String name : shards.pendingSinks(shard, OVERDUE_SECONDS)) {
+                for (String name : shards.outbox().pendingSinks(shard, OVERDUE_SECONDS)) {
                     ChangeSink sink = sinks.get(name);
                     if (sink != null) {
                         drainOutbox(shard, name, sink);
@@ -228,7 +229,7 @@ public final class OutboxRelay implements AutoCloseable {
     private void resendIfPending(Shard shard) throws ShardException {
         for (Map.Entry<String, Set<Shard>> cache : pendingResends.entrySet()) {
             if (cache.getValue().contains(shard)) {
-                shards.requeue(shard, cache.getKey(), RESEND_WINDOW_SECONDS);
+                shards.outbox().requeue(shard, cache.getKey(), RESEND_WINDOW_SECONDS);
                 cache.getValue().remove(shard);
             }
         }
@@ -244,18 +245,18 @@ public final class OutboxRelay implements AutoCloseable {
 
     private void finishAbandoned(Shard shard, Set<String> unreachableGroups) throws ShardException {
         finishAll(
-                offset -> shards.abandonedReservations(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
+                offset -> shards.bindings().abandonedReservations(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
                 pair -> settings.shards().ofMember(pair.member()),
                 pair -> bindings.settle(pair.account()),
                 unreachableGroups);
         finishAll(
-                offset -> shards.pendingReleases(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
+                offset -> shards.bindings().pendingReleases(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
                 pair -> settings.shards().ofAccount(pair.account()),
                 pair -> bindings.releaseAccount(pair.member(), pair.account(), pair.token()),
                 unreachableGroups);
         int deleted = PAGE_SIZE;
         while (deleted == PAGE_SIZE) {
-            deleted = shards.purgeTokens(shard, PAGE_SIZE);
+            deleted = shards.bindings().purgeTokens(shard, PAGE_SIZE);
         }
     }
 
@@ -287,7 +288,7 @@ public final class OutboxRelay implements AutoCloseable {
     }
 
     private void drainOutbox(Shard shard, String name, ChangeSink sink) throws ShardException {
-        List<MemberVersion> pending = shards.outbox(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
+        List<MemberVersion> pending = shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
         try {
             // A copy that was emptied gets everything, and meanwhile others have their turn.
             for (int page = 0; page < MAX_PAGES && !pending.isEmpty(); page++) {
@@ -303,9 +304,10 @@ public final class OutboxRelay implements AutoCloseable {
                 if (!outdated.isEmpty()) {
                     sink.put(loadDocuments(outdated));
                 }
-                shards.acknowledge(shard, name, pending);
-                pending =
-                        pending.size() < PAGE_SIZE ? List.of() : shards.outbox(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
+                shards.outbox().acknowledge(shard, name, pending);
+                pending = pending.size() < PAGE_SIZE
+                        ? List.of()
+                        : shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
             }
         } catch (DerivedStoreException e) {
             LOG.info("{} hears later what has changed in {}: {}", name, shard, e.getMessage());

@@ -112,7 +112,8 @@ public record LedgerChecker(
 
     /** Whether the member has the account, by the member's shard, which decides. The audit checks whether the account's shard agrees. */
     private static boolean isBound(ShardStore shards, LedgerEntry entry) throws ShardException {
-        return shards.lookup(entry.member(), new Account(entry.platform(), entry.account()))
+        return shards.bindings()
+                        .lookup(entry.member(), new Account(entry.platform(), entry.account()))
                         .result()
                 == Result.BOUND;
     }
@@ -123,7 +124,7 @@ public record LedgerChecker(
         int versionRegressions = 0;
         for (Map.Entry<Long, List<LedgerEntry>> memberEntries : byMember.entrySet()) {
             List<LedgerEntry> acknowledged = memberEntries.getValue();
-            MemberProfile member = shards.member(memberEntries.getKey());
+            MemberProfile member = shards.members().get(memberEntries.getKey());
             // A new member has version 1, and each change adds one.
             long changes = acknowledged.stream()
                     .map(entry -> entry.bind() + entry.bindingKey())

@@ -68,7 +68,7 @@ class MemberServerTest {
                 """.formatted(listen, GRACE_MILLIS, unresponsive.getLocalPort())));
         ShardStore shards = new ShardStore(settings, settings.access().graceMillis());
         DerivedStores stores = new DerivedStores(settings);
-        Bindings bindings = new Bindings(shards, MemberServer::logUnfinished);
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
         OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, null);
         resources.addAll(List.of(shards, stores, relay, new MemberServer(settings, shards, bindings, stores, relay)));
         url = "http://" + listen;

@@ -1,0 +1,363 @@
+package org.haarbiter.member.store;
+
+import static org.haarbiter.member.store.ShardSql.insert;
+import static org.haarbiter.member.store.ShardSql.prepare;
+import static org.haarbiter.member.store.ShardSql.queryLong;
+import static org.haarbiter.member.store.ShardSql.run;
+import static org.haarbiter.member.store.ShardSql.update;
+
+import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.Bindings;
+import org.haarbiter.member.core.Bindings.BindResponse;
+import org.haarbiter.member.core.Bindings.Owner;
+import org.haarbiter.member.core.Bindings.Result;
+import org.haarbiter.member.core.Bindings.TokenState;
+import org.haarbiter.member.core.Bindings.UnbindResponse;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.store.GroupPool.Step;
+import org.haarbiter.member.store.ShardSql.Statements;
+import org.jspecify.annotations.Nullable;
+
+/** The transactions of the {@link Bindings} protocol, on the account's shard and on the member's shard. Thread-safe. */
+public final class BindingStore implements Bindings.Steps {
+    private static final int VOID = 0;
+    private static final int BOUND = 1;
+    private static final int UNBOUND = 2;
+    private static final int UNBIND_REQUESTED = 3;
+
+    /** The value for a locked account in the column {@code settled} of {@code owner}. */
+    static final int LOCKED = 2;
+
+    private final ShardExecutor executor;
+    private final ShardMap shards;
+    private final DeferredWriter deferred;
+    private final MemberStore members;
+
+    BindingStore(ShardExecutor executor, ShardMap shards, DeferredWriter deferred, MemberStore members) {
+        this.executor = executor;
+        this.shards = shards;
+        this.deferred = deferred;
+        this.members = members;
+    }
+
+    @Override
+    public Owner reserve(Account account, long member, String token) throws ShardException {
+        Shard shard = shards.ofAccount(account);
+        return executor.autoCommit(shard, connection -> {
+            while (true) {
+                if (insert(
+                        connection,
+                        shard,
+                        "INSERT INTO {}.owner (platform, account, member_id, token, settled) VALUES (?, ?, ?, ?, 0)",
+                        account.platform(),
+                        account.name(),
+                        member,
+                        token)) {
+                    return new Owner(member, token, false);
+                }
+                Owner owner = owner(connection, shard, account);
+                if (owner != null) {
+                    return owner;
+                }
+            }
+        });
+    }
+
+    @Override
+    public @Nullable Owner owner(Account account) throws ShardException {
+        Shard shard = shards.ofAccount(account);
+        return executor.autoCommit(shard, connection -> Optional.ofNullable(owner(connection, shard, account)))
+                .orElse(null);
+    }
+
+    private static @Nullable Owner owner(Connection connection, Shard shard, Account account) throws SQLException {
+        try (PreparedStatement statement = prepare(
+                        connection,
+                        shard,
+                        "SELECT member_id, token, settled FROM {}.owner WHERE platform=? AND account=?",
+                        account.platform(),
+                        account.name());
+                ResultSet rows = statement.executeQuery()) {
+            return rows.next() ? new Owner(rows.getLong(1), rows.getString(2), rows.getBoolean(3)) : null;
+        }
+    }
+
+    /** Makes the reservation final, in the background. Nobody needs to wait for this: the decision is already made. */
+    @Override
+    public void confirm(Account account, long member, String token) {
+        deferred.add(
+                shards.ofAccount(account),
+                "UPDATE {}.owner SET settled=1 WHERE platform=? AND account=? AND token=? AND member_id=? AND settled=0",
+                account.platform(),
+                account.name(),
+                token,
+                member);
+    }
+
+    @Override
+    public void release(Account account, long member, String token) throws ShardException {
+        Shard shard = shards.ofAccount(account);
+        Object unused = executor.execute(
+                shard,
+                Step.NEXT,
+                false,
+                connection -> update(
+                        connection,
+                        shard,
+                        // A locked one is somebody else's as well: see restore.
+                        "DELETE FROM {}.owner WHERE platform=? AND account=? AND token=? AND member_id=? AND settled<>"
+                                + LOCKED,
+                        account.platform(),
+                        account.name(),
+                        token,
+                        member));
+    }
+
+    /** Records again that a member has an account, by the token that bound it; returns false if another member has the account. */
+    public boolean restore(Account account, long member) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        String token = executor.autoCommit(
+                        shard, connection -> Optional.ofNullable(token(connection, shard, "binding", member, account)))
+                .orElse(null);
+        if (token == null) {
+            return true;
+        }
+        Owner owner = reserve(account, member, token);
+        if (owner.member() != member || !owner.token().equals(token)) {
+            if (resolveToken(owner.member(), account, owner.token()) == TokenState.BOUND) {
+                return false;
+            }
+            // In one step: it mustn't be free in between.
+            Shard accountShard = shards.ofAccount(account);
+            Object unused = executor.autoCommit(
+                    accountShard,
+                    connection -> update(
+                            connection,
+                            accountShard,
+                            "UPDATE {}.owner SET member_id=?, token=?, settled=0 WHERE platform=? AND account=? AND member_id=? AND token=?",
+                            member,
+                            token,
+                            account.platform(),
+                            account.name(),
+                            owner.member(),
+                            owner.token()));
+            return restore(account, member);
+        }
+        confirm(account, member, token);
+        return true;
+    }
+
+    /** The token that bound an account to a member, according to this table; null if the table has none. */
+    private static @Nullable String token(
+            Connection connection, Shard shard, String table, long member, Account account) throws SQLException {
+        try (PreparedStatement statement = prepare(
+                        connection,
+                        shard,
+                        "SELECT token FROM {}." + table + " WHERE member_id=? AND platform=? AND account=? LIMIT 1",
+                        member,
+                        account.platform(),
+                        account.name());
+                ResultSet rows = statement.executeQuery()) {
+            return rows.next() ? rows.getString(1) : null;
+        }
+    }
+
+    @Override
+    public BindResponse bind(long member, Account account, String token) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        Statements statements = new Statements()
+                .with(MemberStore.LOCK_MEMBER, member)
+                .with("INSERT INTO {}.attempt (token, outcome) VALUES (?, " + BOUND + ")", token)
+                .with(
+                        "INSERT INTO {}.binding (member_id, platform, account, token) VALUES (?, ?, ?, ?)",
+                        member,
+                        account.platform(),
+                        account.name(),
+                        token);
+        Statements unused = members.bumpVersion(statements, member);
+        return executor.execute(shard, Step.NEXT, true, connection -> {
+            Long version = null;
+            boolean inserted = true;
+            try {
+                version = queryLong(connection, shard, statements.sql(), statements.values());
+            } catch (SQLException e) {
+                if (e.getErrorCode() != ShardSql.ER_DUP_ENTRY) {
+                    throw e;
+                }
+                inserted = false;
+            }
+            if (inserted && version != null) {
+                return new BindResponse(Result.BOUND, version + 1);
+            }
+            // Nothing of it may stay.
+            run(connection, "ROLLBACK");
+            return inserted
+                    ? new BindResponse(Result.NO_MEMBER, 0)
+                    : bindConflictResponse(connection, shard, member, account, token);
+        });
+    }
+
+    /** The answer when a token couldn't bind an account, with the reason from the shard. */
+    private static BindResponse bindConflictResponse(
+            Connection connection, Shard shard, long member, Account account, String token) throws SQLException {
+        Long version = version(connection, shard, member, account, token);
+        if (version != null) {
+            // The same request again.
+            return new BindResponse(Result.BOUND, version);
+        }
+        // One key for two accounts, or one that was given up.
+        boolean used = queryLong(connection, shard, "SELECT 1 FROM {}.attempt WHERE token=?", token) != null;
+        return new BindResponse(used ? Result.VOID : Result.PLATFORM_TAKEN, 0);
+    }
+
+    @Override
+    public UnbindResponse unbind(long member, Account account, String key) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        return executor.execute(shard, connection -> {
+            Long version = MemberStore.lock(connection, shard, member);
+            if (version == null) {
+                return new UnbindResponse(new BindResponse(Result.NO_MEMBER, 0), null);
+            }
+            // Of this request only: the same key may have bound the account, or taken another one away.
+            String attemptToken = UUID.nameUUIDFromBytes(
+                            (key + " " + member + " " + account).getBytes(StandardCharsets.UTF_8))
+                    .toString();
+            boolean first = insert(
+                    connection,
+                    shard,
+                    "INSERT INTO {}.attempt (token, outcome) VALUES (?, " + UNBIND_REQUESTED + ")",
+                    attemptToken);
+            String token = first ? token(connection, shard, "binding", member, account) : null;
+            if (token == null) {
+                // An earlier call may have died before the account's shard heard of it.
+                return new UnbindResponse(
+                        new BindResponse(Result.FREE, version),
+                        token(connection, shard, "pending_release", member, account));
+            }
+            Statements statements = new Statements()
+                    .with(
+                            "INSERT INTO {}.pending_release (token, member_id, platform, account) VALUES (?, ?, ?, ?)",
+                            token,
+                            member,
+                            account.platform(),
+                            account.name())
+                    .with("DELETE FROM {}.binding WHERE token=?", token)
+                    .with("REPLACE INTO {}.attempt (token, outcome) VALUES (?, " + UNBOUND + ")", token);
+            int unused = update(connection, shard, members.bumpVersion(statements, member));
+            return new UnbindResponse(new BindResponse(Result.FREE, version + 1), token);
+        });
+    }
+
+    /**
+     * Notes in the background that the account's shard knows of the unbinding. Nobody needs to wait for this: a repeated request finds
+     * nothing left to do.
+     */
+    @Override
+    public void markReleased(long member, Account account, String token) {
+        deferred.add(shards.ofMember(member), "DELETE FROM {}.pending_release WHERE token=?", token);
+        // Only for a report: where a failover loses this, nobody writes it again.
+        deferred.add(
+                shards.ofAccount(account),
+                "REPLACE INTO {}.former_member (platform, account, member_id) VALUES (?, ?, ?)",
+                account.platform(),
+                account.name(),
+                member);
+    }
+
+    @Override
+    public TokenState resolveToken(long member, Account account, String token) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        return executor.execute(shard, Step.NEXT, false, connection -> {
+            // What was bound long ago has no attempt any more, but is there.
+            if (bound(connection, shard, member, account, token)) {
+                return TokenState.BOUND;
+            }
+            if (insert(connection, shard, "INSERT INTO {}.attempt (token, outcome) VALUES (?, " + VOID + ")", token)) {
+                return TokenState.USED;
+            }
+            // Somebody has used it, perhaps this moment.
+            return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
+        });
+    }
+
+    private static boolean bound(Connection connection, Shard shard, long member, Account account, String token)
+            throws SQLException {
+        return version(connection, shard, member, account, token) != null;
+    }
+
+    /** The member's version, if this token has bound the account to the member; otherwise null. */
+    private static @Nullable Long version(
+            Connection connection, Shard shard, long member, Account account, String token) throws SQLException {
+        return queryLong(
+                connection,
+                shard,
+                "SELECT m.version FROM {}.member m JOIN {}.binding b USING (member_id)"
+                        + " WHERE b.token=? AND member_id=? AND platform=? AND account=?",
+                token,
+                member,
+                account.platform(),
+                account.name());
+    }
+
+    @Override
+    public BindResponse lookup(long member, Account account) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        return executor.execute(shard, Step.NEXT, false, connection -> {
+            Long version = queryLong(
+                    connection,
+                    shard,
+                    "SELECT m.version FROM {}.member m JOIN {}.binding b USING (member_id)"
+                            + " WHERE member_id=? AND platform=? AND account=?",
+                    member,
+                    account.platform(),
+                    account.name());
+            return version == null ? new BindResponse(Result.FREE, 0) : new BindResponse(Result.BOUND, version);
+        });
+    }
+
+    /** Reservations that are older than so many seconds: their requests have died. The given number of first rows is skipped. */
+    public List<BindingRow> abandonedReservations(Shard shard, int seconds, int offset, int limit)
+            throws ShardException {
+        return executor.query(
+                shard,
+                BindingRow::read,
+                "SELECT platform, account, member_id, token FROM {}.owner WHERE settled=0"
+                        + " AND reserved_at < NOW(3) - INTERVAL ? SECOND ORDER BY reserved_at LIMIT ?, ?",
+                seconds,
+                offset,
+                limit);
+    }
+
+    /**
+     * Accounts that members gave up over so many seconds ago, unknown to the accounts' shards: their requests have died. The given
+     * number of first rows is skipped.
+     */
+    public List<BindingRow> pendingReleases(Shard shard, int seconds, int offset, int limit) throws ShardException {
+        return executor.query(
+                shard,
+                BindingRow::read,
+                "SELECT platform, account, member_id, token FROM {}.pending_release WHERE at < NOW(3) - INTERVAL ? SECOND"
+                        + " ORDER BY at LIMIT ?, ?",
+                seconds,
+                offset,
+                limit);
+    }
+
+    /** Drops the outcomes of tokens older than a day, by when clients have given up; returns their number. */
+    public int purgeTokens(Shard shard, int limit) throws ShardException {
+        return executor.autoCommit(
+                shard,
+                connection -> update(
+                        connection, shard, "DELETE FROM {}.attempt WHERE at < NOW(3) - INTERVAL 1 DAY LIMIT ?", limit));
+    }
+}

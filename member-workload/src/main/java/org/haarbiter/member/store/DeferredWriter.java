@@ -1,0 +1,98 @@
+package org.haarbiter.member.store;
+
+import static org.haarbiter.member.store.ShardSql.BEGIN;
+import static org.haarbiter.member.store.ShardSql.update;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import org.haarbiter.member.Threads;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.store.GroupPool.Step;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Batches writes that no request waits for, on a thread of its own. A write may be dropped. Thread-safe. */
+final class DeferredWriter implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(DeferredWriter.class);
+
+    /** The time for which changes that nobody waits for are gathered. Many changes in one transaction cost little more than one. */
+    private static final long FLUSH_INTERVAL_NANOS = 1_000_000_000;
+
+    private static final int MAX_DEFERRED = 10_000;
+    private static final int BATCH_SIZE = 500;
+
+    /** A change that nobody waits for. */
+    private record DeferredWrite(Shard shard, String sql, List<Object> values) {}
+
+    private final ShardExecutor executor;
+
+    /** The changes that nobody waits for. A change that doesn't fit in is found later, like the leftovers of dead requests. */
+    private final ArrayBlockingQueue<DeferredWrite> deferred = new ArrayBlockingQueue<>(MAX_DEFERRED);
+
+    private final Thread writer = Threads.daemon("deferred-writer", this::flushDeferred);
+    private volatile boolean closing;
+
+    DeferredWriter(ShardExecutor executor) {
+        this.executor = executor;
+        writer.start();
+    }
+
+    void add(Shard shard, String sql, Object... values) {
+        boolean unused = deferred.offer(new DeferredWrite(shard, sql.replace("{}", shard.schema()), List.of(values)));
+    }
+
+    private void flushDeferred() {
+        while (!closing || !deferred.isEmpty()) {
+            LockSupport.parkNanos(FLUSH_INTERVAL_NANOS);
+            List<DeferredWrite> batch = new ArrayList<>();
+            int unused = deferred.drainTo(batch);
+            Map<String, List<DeferredWrite>> byGroup = batch.stream()
+                    .collect(Collectors.groupingBy(item -> item.shard().group()));
+            // What is left out is found later, like what was left by requests that have died.
+            byGroup.keySet().removeIf(group -> executor.group(group).isUnresponsive());
+            byGroup.forEach(this::write);
+        }
+    }
+
+    private void write(String group, List<DeferredWrite> writes) {
+        try {
+            for (int i = 0; i < writes.size(); i += BATCH_SIZE) {
+                List<DeferredWrite> batch = writes.subList(i, Math.min(writes.size(), i + BATCH_SIZE));
+                Object unused = executor.execute(
+                        batch.get(0).shard(),
+                        Step.NEXT,
+                        true,
+                        connection -> update(
+                                connection,
+                                batch.get(0).shard(),
+                                batch.stream()
+                                        .map(DeferredWrite::sql)
+                                        .collect(Collectors.joining(";", BEGIN + ";", "")),
+                                batch.stream()
+                                        .flatMap(item -> item.values().stream())
+                                        .toArray()));
+            }
+        } catch (ShardException | RuntimeException e) {
+            // This thread is the only one that does it.
+            LOG.info("{} changes in group {} are made later: {}", writes.size(), group, e.getMessage());
+        }
+    }
+
+    /** Flushes the queued writes, and waits for that for up to two seconds. */
+    @Override
+    public void close() {
+        closing = true;
+        LockSupport.unpark(writer);
+        try {
+            writer.join(TimeUnit.SECONDS.toMillis(2));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

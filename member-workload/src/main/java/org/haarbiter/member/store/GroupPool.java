@@ -1,0 +1,163 @@
+package org.haarbiter.member.store;
+
+import com.zaxxer.hikari.HikariDataSource;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
+import javax.sql.DataSource;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.store.ShardSql.Work;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The connection pool of one group, with its concurrency limits and its responsiveness. Thread-safe. */
+final class GroupPool {
+    private static final Logger LOG = LoggerFactory.getLogger(GroupPool.class);
+
+    /** The silence after which a group may be away: no request then begins to wait for it. */
+    private static final long UNRESPONSIVE_NANOS = 500_000_000;
+
+    /**
+     * The step of a request, which needs two shards. A request that has begun in one shard doesn't queue behind new requests in the
+     * other.
+     */
+    enum Step {
+        FIRST,
+        NEXT
+    }
+
+    private final HikariDataSource pool;
+    private final GroupDataSource source;
+
+    /** The connections with a transaction under way. */
+    private final Set<Connection> busy = ConcurrentHashMap.newKeySet();
+
+    /** The permits of each step: one for each transaction under way, which has a connection. */
+    private final Map<Step, Semaphore> slots = new EnumMap<>(Step.class);
+
+    private final int slotsPerStep;
+
+    /** When the first request began that came after the last answer; 0 for none. */
+    private volatile long pendingSinceNanos;
+
+    /** True while a thread of its own probes the group until it answers. */
+    final AtomicBoolean probing = new AtomicBoolean();
+
+    GroupPool(HikariDataSource pool, GroupDataSource source, int connections) {
+        this.slotsPerStep = Math.max(1, connections / Step.values().length);
+        for (Step step : Step.values()) {
+            slots.put(step, new Semaphore(slotsPerStep, true));
+        }
+        this.pool = pool;
+        this.source = source;
+    }
+
+    /**
+     * Drops the connections to a silent server once the name has moved. A server that hangs or is cut off would hold each transaction
+     * until its connection's limit.
+     */
+    void evict() {
+        if (isUnresponsive() && source.hasMoved()) {
+            pool.getHikariPoolMXBean().softEvictConnections();
+            for (Connection connection : busy) {
+                try {
+                    connection.abort(Runnable::run);
+                } catch (SQLException e) {
+                    LOG.debug("a connection that is left has ended already", e);
+                }
+            }
+        }
+    }
+
+    void onRequest() {
+        if (pendingSinceNanos == 0) {
+            pendingSinceNanos = Math.max(1, System.nanoTime());
+        }
+    }
+
+    boolean isUnresponsive() {
+        return isUnresponsive(UNRESPONSIVE_NANOS);
+    }
+
+    boolean isUnresponsive(long nanos) {
+        long pendingSince = pendingSinceNanos;
+        return pendingSince != 0 && System.nanoTime() - pendingSince > nanos;
+    }
+
+    /** Whether a request or a watching thread is asking the group now, and will notice when it answers again. */
+    boolean hasPendingRequest() {
+        return probing.get()
+                || slots.values().stream().anyMatch(semaphore -> semaphore.availablePermits() < slotsPerStep);
+    }
+
+    void onResponse() {
+        pendingSinceNanos = 0;
+    }
+
+    Semaphore slots(Step step) {
+        return Objects.requireNonNull(slots.get(step));
+    }
+
+    DataSource dataSource() {
+        return pool;
+    }
+
+    /**
+     * Makes one attempt.
+     *
+     * @param name the group name for error messages
+     */
+    <T> T executeOnce(String name, boolean transaction, Work<T> work) throws ShardException {
+        boolean committing = false;
+        source.recordDemand();
+        try (Connection connection = pool.getConnection()) {
+            busy.add(connection);
+            try {
+                if (!transaction) {
+                    return work.run(connection);
+                }
+                T result = work.run(connection);
+                committing = true;
+                ShardSql.run(connection, "COMMIT");
+                return result;
+            } catch (SQLException | RuntimeException e) {
+                if (transaction) {
+                    rollBack(connection);
+                }
+                throw e;
+            } finally {
+                busy.remove(connection);
+            }
+        } catch (SQLException e) {
+            String state = e.getSQLState();
+            boolean lost = state == null || state.startsWith("08");
+            // The pool says only that it has no connection.
+            Throwable reason = e instanceof SQLTransientConnectionException ? source.lastFailure() : e.getCause();
+            // The driver's sentences go on for some lines.
+            String message =
+                    String.valueOf((reason == null ? e : reason).getMessage()).split("\\R", 2)[0];
+            throw new ShardException(name, committing && lost, "group " + name + ": " + message, e);
+        }
+    }
+
+    /** Rolls back, or evicts the connection: nobody may get a connection with an open transaction. */
+    private void rollBack(Connection connection) {
+        try {
+            ShardSql.run(connection, "ROLLBACK");
+        } catch (SQLException e) {
+            LOG.debug("a connection ends with its transaction", e);
+            pool.evictConnection(connection);
+        }
+    }
+
+    void close() {
+        pool.close();
+    }
+}

@@ -1,0 +1,183 @@
+package org.haarbiter.member.store;
+
+import static org.haarbiter.member.store.ShardSql.BEGIN;
+import static org.haarbiter.member.store.ShardSql.insert;
+import static org.haarbiter.member.store.ShardSql.placeholders;
+import static org.haarbiter.member.store.ShardSql.queryList;
+import static org.haarbiter.member.store.ShardSql.queryLong;
+import static org.haarbiter.member.store.ShardSql.update;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.MemberProfile;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.store.ShardSql.Statements;
+import org.jspecify.annotations.Nullable;
+
+/** Reads, creates and versions the members. Every change is added to the outbox in the same transaction. Thread-safe. */
+public final class MemberStore {
+    static final String LOCK_MEMBER = BEGIN + ";SELECT version FROM {}.member WHERE member_id=? FOR UPDATE";
+
+    private record MemberRow(
+            long member,
+            long version,
+            @Nullable String platform,
+            @Nullable String account) {}
+
+    private final ShardExecutor executor;
+    private final ShardMap shards;
+    private final List<String> sinks;
+
+    MemberStore(ShardExecutor executor, ShardMap shards, List<String> sinks) {
+        this.executor = executor;
+        this.shards = shards;
+        this.sinks = sinks;
+    }
+
+    /** Creates a member if none has this number. Returns the member's version, or 0 if another token has created it. */
+    public long create(long member, String token) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        Statements statements = addToOutbox(
+                new Statements()
+                        .with(BEGIN)
+                        .with("INSERT INTO {}.member (member_id, version, token) VALUES (?, 1, ?)", member, token),
+                member,
+                "1");
+        return executor.execute(shard, connection -> {
+            if (insert(connection, shard, statements.sql(), statements.values())) {
+                return 1L;
+            }
+            Long version = queryLong(
+                    connection, shard, "SELECT version FROM {}.member WHERE member_id=? AND token=?", member, token);
+            return version == null ? 0L : version;
+        });
+    }
+
+    /**
+     * Raises a member's version above this version, which a copy has. The shard has lost that version, and the copy takes nothing
+     * older.
+     */
+    public void advanceVersionPast(long member, long version) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        Object unused = executor.execute(shard, connection -> {
+            Long current = lock(connection, shard, member);
+            return current == null || current > version
+                    ? 0
+                    : update(
+                            connection,
+                            shard,
+                            bumpVersion(
+                                    new Statements()
+                                            .with("UPDATE {}.member SET version=? WHERE member_id=?", version, member),
+                                    member));
+        });
+    }
+
+    /** Whether the member's group has answered nothing for a while, and somebody waits for it: it may be failing over. */
+    public boolean isUnresponsive(long member) {
+        GroupPool group = executor.group(shards.ofMember(member).group());
+        return group.isUnresponsive() && group.hasPendingRequest();
+    }
+
+    /**
+     * A member as a replica near this service has it, which may be seconds old. One try.
+     *
+     * @return null if the replica lacks the member, the settings name no such replicas, or the replicas are busy or silent
+     */
+    public @Nullable MemberProfile readFromReplica(long member) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        List<MemberRow> rows =
+                executor.queryReplica(shard, connection -> selectRows(connection, shard, List.of(member)));
+        return rows == null || rows.isEmpty() ? null : toProfiles(rows).get(0);
+    }
+
+    /** A member; null where there is none. */
+    public @Nullable MemberProfile get(long member) throws ShardException {
+        List<MemberProfile> found = getAll(List.of(member));
+        return found.isEmpty() ? null : found.get(0);
+    }
+
+    /** The members with these numbers, as far as they exist. */
+    public List<MemberProfile> getAll(Collection<Long> members) throws ShardException {
+        Map<Shard, List<Long>> byShard = members.stream().collect(Collectors.groupingBy(shards::ofMember));
+        List<MemberProfile> found = new ArrayList<>();
+        for (Map.Entry<Shard, List<Long>> item : byShard.entrySet()) {
+            found.addAll(getAll(item.getKey(), item.getValue()));
+        }
+        return found;
+    }
+
+    /** The members with these numbers in one shard, as far as they exist. */
+    public List<MemberProfile> getAll(Shard shard, List<Long> members) throws ShardException {
+        return toProfiles(executor.autoCommit(shard, connection -> selectRows(connection, shard, members)));
+    }
+
+    /** The next members after the given member, by number. */
+    public List<MemberVersion> versionsAfter(Shard shard, long member, int limit) throws ShardException {
+        return executor.query(
+                shard,
+                MemberVersion::read,
+                "SELECT member_id, version FROM {}.member WHERE member_id > ? ORDER BY member_id LIMIT ?",
+                member,
+                limit);
+    }
+
+    private static List<MemberRow> selectRows(Connection connection, Shard shard, List<Long> members)
+            throws SQLException {
+        return queryList(
+                connection,
+                shard,
+                row -> new MemberRow(row.getLong(1), row.getLong(2), row.getString(3), row.getString(4)),
+                "SELECT m.member_id, m.version, b.platform, b.account FROM {}.member m LEFT JOIN {}.binding b"
+                        + " USING (member_id) WHERE m.member_id IN (" + placeholders("?", members.size())
+                        + ") ORDER BY m.member_id, b.platform",
+                members.toArray());
+    }
+
+    private static List<MemberProfile> toProfiles(List<MemberRow> rows) {
+        List<MemberProfile> found = new ArrayList<>();
+        for (int i = 0; i < rows.size(); ) {
+            MemberRow first = rows.get(i);
+            List<Account> accounts = new ArrayList<>();
+            for (; i < rows.size() && rows.get(i).member() == first.member(); i++) {
+                MemberRow row = rows.get(i);
+                if (row.platform() != null && row.account() != null) {
+                    accounts.add(new Account(row.platform(), row.account()));
+                }
+            }
+            found.add(new MemberProfile(first.member(), first.version(), accounts));
+        }
+        return found;
+    }
+
+    static @Nullable Long lock(Connection connection, Shard shard, long member) throws SQLException {
+        return queryLong(connection, shard, LOCK_MEMBER, member);
+    }
+
+    /** Adds statements that raise the member's version, and mark each copy as behind. */
+    Statements bumpVersion(Statements statements, long member) {
+        return addToOutbox(
+                statements.with("UPDATE {}.member SET version=LAST_INSERT_ID(version+1) WHERE member_id=?", member),
+                member,
+                "LAST_INSERT_ID()");
+    }
+
+    private Statements addToOutbox(Statements statements, long member, String version) {
+        List<Object> values = new ArrayList<>();
+        sinks.forEach(sink -> values.addAll(List.of(sink, member)));
+        return sinks.isEmpty()
+                ? statements
+                : statements.with(
+                        "REPLACE INTO {}.outbox (sink, member_id, version) VALUES "
+                                + placeholders("(?, ?, " + version + ")", sinks.size()),
+                        values.toArray());
+    }
+}

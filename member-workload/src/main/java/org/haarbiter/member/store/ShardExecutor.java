@@ -1,0 +1,333 @@
+package org.haarbiter.member.store;
+
+import static org.haarbiter.member.store.ShardSql.queryList;
+import static org.haarbiter.member.store.ShardSql.run;
+
+import com.zaxxer.hikari.HikariConfig;
+import com.zaxxer.hikari.HikariDataSource;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.Threads;
+import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.store.GroupPool.Step;
+import org.haarbiter.member.store.ShardSql.RowMapper;
+import org.haarbiter.member.store.ShardSql.Work;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs statements on the shards. Each call must be idempotent: it is retried until the grace period ends, which is longer than a
+ * failover. The number of threads that wait for unavailable groups is bounded, so the other groups stay responsive. Thread-safe.
+ */
+final class ShardExecutor implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ShardExecutor.class);
+
+    /**
+     * The most requests that wait for groups which are away, of all groups together. So the service has threads left for other
+     * requests.
+     */
+    private static final int MAX_OUTAGE_WAITERS = 110;
+
+    /** The most groups that are away and have a thread waiting for them: enough for a whole site. */
+    private static final int MAX_PROBED_GROUPS = 500;
+
+    /** The most requests that wait for their turn. */
+    private static final int MAX_QUEUED = 80;
+
+    /** The most simultaneous reads at replicas, of all groups together. Further reads go to the primaries. */
+    private static final int MAX_REPLICA_READS = 40;
+
+    private static final long LIFETIME_MILLIS = 300_000;
+
+    /**
+     * The lifetime of a connection to a replica. A replica that lags leaves the read name, and its connections must go, too. HikariCP
+     * accepts no shorter time.
+     */
+    private static final long REPLICA_LIFETIME_MILLIS = 30_000;
+
+    private static final long PROBE_INTERVAL_MILLIS = 100;
+    private static final long RETRY_PAUSE_NANOS = 10_000_000;
+
+    /** The interval at which a request that waits for its turn checks whether the group has fallen silent. */
+    private static final long SLOT_POLL_MILLIS = 500;
+
+    private final MemberSettings settings;
+    private final long graceNanos;
+    private final @Nullable CaTrustStore trustStore;
+    private final DnsResolver resolver;
+    private final Map<String, GroupPool> groups = new ConcurrentHashMap<>();
+
+    /** The shards that are known to be made for the buckets which the settings give them. */
+    private final Set<Shard> verifiedShards = ConcurrentHashMap.newKeySet();
+
+    private final ScheduledThreadPoolExecutor housekeeper =
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("pool-housekeeper", task));
+    private final Semaphore outageWaiters = new Semaphore(MAX_OUTAGE_WAITERS);
+    private final Semaphore probeSlots = new Semaphore(MAX_PROBED_GROUPS);
+    private final Semaphore replicaReads = new Semaphore(MAX_REPLICA_READS);
+    private final ScheduledThreadPoolExecutor evictor =
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("connection-evictor", task));
+    private volatile boolean closing;
+
+    ShardExecutor(MemberSettings settings, int graceMillis) throws IOException {
+        this.settings = settings;
+        this.trustStore = settings.access().ca() == null
+                ? null
+                : new CaTrustStore(settings.access().ca());
+        this.graceNanos = TimeUnit.MILLISECONDS.toNanos(graceMillis);
+        this.resolver = new DnsResolver(settings.access().dns());
+        var unused = evictor.scheduleWithFixedDelay(
+                () -> groups.values().forEach(GroupPool::evict),
+                PROBE_INTERVAL_MILLIS,
+                PROBE_INTERVAL_MILLIS,
+                TimeUnit.MILLISECONDS);
+    }
+
+    GroupPool group(String name) {
+        MemberSettings.Group groupSettings = settings.groups().get(name);
+        if (groupSettings == null) {
+            throw new IllegalArgumentException("no group " + name);
+        }
+        return pool(name, groupSettings.writes(), LIFETIME_MILLIS);
+    }
+
+    /** The pool of connections to the servers that this name leads to. */
+    private GroupPool pool(String name, HostPort target, long lifetimeMillis) {
+        return groups.computeIfAbsent(name, key -> {
+            HikariConfig pool = new HikariConfig();
+            pool.setPoolName(name);
+            GroupDataSource source =
+                    new GroupDataSource(resolver, target, settings.access().credentials(), trustStore);
+            pool.setDataSource(source);
+            pool.setTransactionIsolation("TRANSACTION_READ_COMMITTED");
+            pool.setMaximumPoolSize(settings.access().connections());
+            // 1,000 pools with a connection each would be 1,000 connections of each instance of the service.
+            pool.setMinimumIdle(0);
+            pool.setConnectionTimeout(1_000);
+            pool.setValidationTimeout(500);
+            // Shorter than the server's patience, see GroupDataSource.
+            pool.setIdleTimeout(20_000);
+            pool.setMaxLifetime(lifetimeMillis);
+            pool.setInitializationFailTimeout(-1);
+            pool.setScheduledExecutor(housekeeper);
+            pool.setExceptionOverrideClassName(ReadOnlyEvictionPolicy.class.getName());
+            return new GroupPool(
+                    new HikariDataSource(pool), source, settings.access().connections());
+        });
+    }
+
+    /** Runs one transaction. Its first statements {@link ShardSql#BEGIN begin} it, since a separate statement would cost one more round trip. */
+    <T> T execute(Shard shard, Work<T> work) throws ShardException {
+        return execute(shard, Step.FIRST, true, work);
+    }
+
+    /** Runs one statement, or several that need no transaction. */
+    <T> T autoCommit(Shard shard, Work<T> work) throws ShardException {
+        return execute(shard, Step.FIRST, false, work);
+    }
+
+    <T> T execute(Shard shard, Step step, boolean transaction, Work<T> work) throws ShardException {
+        return execute(shard.group(), step, transaction, connection -> {
+            if (!verifiedShards.contains(shard)) {
+                checkBuckets(connection, shard);
+            }
+            return work.run(connection);
+        });
+    }
+
+    /**
+     * Checks that the shard was made for the settings' buckets. With other buckets its members would be missing, and their accounts
+     * free for others.
+     */
+    private void checkBuckets(Connection connection, Shard shard) throws SQLException {
+        String expected = settings.shards().describeBuckets(shard);
+        for (String actual : queryList(
+                connection,
+                shard,
+                row -> row.getString(1),
+                "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA=? AND TABLE_NAME='member'",
+                shard.schema())) {
+            if (!actual.isEmpty() && !actual.equals(expected)) {
+                throw new SettingsException(
+                        "shard " + shard + ": " + expected + " by the settings (must be " + actual
+                                + ", for which it was made: 'buckets', 'schemas' and 'count' can't be changed)",
+                        null);
+            }
+            verifiedShards.add(shard);
+        }
+    }
+
+    private <T> T execute(String name, Step step, boolean transaction, Work<T> work) throws ShardException {
+        GroupPool group = group(name);
+        Semaphore slots = group.slots(step);
+        long deadline = System.nanoTime() + graceNanos;
+        boolean waitsForOutage = group.isUnresponsive();
+        // Where waiting was in vain for one request, the others hear at once.
+        boolean down = waitsForOutage && group.isUnresponsive(graceNanos) && group.hasPendingRequest();
+        if (down || (waitsForOutage && !outageWaiters.tryAcquire())) {
+            throw new ShardException(name, false, "group " + name + " gives no answer", null);
+        }
+        boolean acquired = false;
+        try {
+            acquired = acquireSlot(group, slots, waitsForOutage, deadline);
+            if (!acquired) {
+                throw new ShardException(name, false, "group " + name + " has more requests than it answers", null);
+            }
+            group.onRequest();
+            boolean unknown = false;
+            while (true) {
+                try {
+                    T result = group.executeOnce(name, transaction, work);
+                    group.onResponse();
+                    return result;
+                } catch (ShardException e) {
+                    unknown |= e.outcomeUnknown();
+                    waitsForOutage = waitsForOutage || outageWaiters.tryAcquire();
+                    if (!waitsForOutage || System.nanoTime() >= deadline) {
+                        probeIfDown(name, group);
+                        throw new ShardException(name, unknown, String.valueOf(e.getMessage()), e.getCause());
+                    }
+                    LockSupport.parkNanos(RETRY_PAUSE_NANOS);
+                }
+            }
+        } finally {
+            if (acquired) {
+                slots.release();
+            }
+            if (waitsForOutage) {
+                outageWaiters.release();
+            }
+        }
+    }
+
+    /**
+     * Starts a thread that watches a group that is away. Beyond {@link #MAX_PROBED_GROUPS} groups, a request has to find out when a group is
+     * back.
+     */
+    private void probeIfDown(String name, GroupPool group) {
+        if (!group.isUnresponsive(graceNanos) || !group.isUnresponsive() || !probeSlots.tryAcquire()) {
+            return;
+        }
+        if (!group.probing.compareAndSet(false, true)) {
+            probeSlots.release();
+            return;
+        }
+        Threads.daemon("probe-" + name, () -> {
+                    try {
+                        while (!closing && group.isUnresponsive() && !probe(name, group)) {
+                            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PROBE_INTERVAL_MILLIS));
+                        }
+                    } finally {
+                        group.probing.set(false);
+                        probeSlots.release();
+                    }
+                })
+                .start();
+    }
+
+    private static boolean probe(String name, GroupPool group) {
+        try {
+            Object unused = group.executeOnce(name, false, connection -> {
+                run(connection, "DO 0");
+                return name;
+            });
+            group.onResponse();
+            return true;
+        } catch (ShardException e) {
+            LOG.debug("group {} is still away", name, e);
+            return false;
+        }
+    }
+
+    /**
+     * Waits for a turn at a busy group, and returns whether the request may begin.
+     *
+     * @param waitsForOutage whether the request already counts among those that wait for groups that are away
+     */
+    private boolean acquireSlot(GroupPool group, Semaphore slots, boolean waitsForOutage, long deadlineNanos) {
+        if (slots.tryAcquire()) {
+            return true;
+        }
+        if (slots.getQueueLength() >= MAX_QUEUED) {
+            return false;
+        }
+        boolean counted = false;
+        try {
+            while (System.nanoTime() - deadlineNanos < 0) {
+                if (slots.tryAcquire(SLOT_POLL_MILLIS, TimeUnit.MILLISECONDS)) {
+                    return true;
+                }
+                if (!waitsForOutage && !counted && group.isUnresponsive()) {
+                    counted = outageWaiters.tryAcquire();
+                    if (!counted) {
+                        return false;
+                    }
+                }
+            }
+            return false;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        } finally {
+            if (counted) {
+                outageWaiters.release();
+            }
+        }
+    }
+
+    <T> List<T> query(Shard shard, RowMapper<T> mapper, String sql, Object... values) throws ShardException {
+        return autoCommit(shard, connection -> queryList(connection, shard, mapper, sql, values));
+    }
+
+    /** Makes one attempt on a local replica. Returns null if none is configured, or the replicas are busy or unresponsive. */
+    <T> @Nullable T queryReplica(Shard shard, Work<T> work) throws ShardException {
+        MemberSettings.Group group = settings.groups().get(shard.group());
+        if (group == null || group.reads() == null) {
+            return null;
+        }
+        GroupPool replicas = pool(shard.group() + " (replicas)", group.reads(), REPLICA_LIFETIME_MILLIS);
+        Semaphore slots = replicas.slots(Step.FIRST);
+        // While they are silent one request waits for them. All others go to the primary at once.
+        if ((replicas.isUnresponsive() && replicas.hasPendingRequest()) || !replicaReads.tryAcquire()) {
+            return null;
+        }
+        boolean acquired = slots.tryAcquire();
+        try {
+            if (!acquired) {
+                return null;
+            }
+            replicas.onRequest();
+            T result = replicas.executeOnce(shard.group(), false, work);
+            replicas.onResponse();
+            return result;
+        } finally {
+            if (acquired) {
+                slots.release();
+            }
+            replicaReads.release();
+        }
+    }
+
+    @Override
+    public void close() {
+        closing = true;
+        groups.values().forEach(GroupPool::close);
+        housekeeper.shutdownNow();
+        evictor.shutdownNow();
+    }
+}
