@@ -26,6 +26,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
@@ -47,6 +48,7 @@ import org.haarbiter.member.jobs.OutboxRelay;
 import org.haarbiter.member.load.LedgerChecker;
 import org.haarbiter.member.load.LedgerEntry;
 import org.haarbiter.member.load.LoadGenerator;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.member.stream.RocketMqTopic;
 import org.haarbiter.member.stream.StreamConsumer;
@@ -374,7 +376,7 @@ public final class MemberMain implements Runnable {
     /** Runs the task for each shard, several at once: each waits for disks most of the time. */
     private static void forEachShard(List<Shard> shards, ShardTask task) throws ShardException, InterruptedException {
         ExecutorService executor =
-                Executors.newFixedThreadPool(SCHEMA_THREADS, runnable -> Threads.daemon("schema", runnable));
+                Executors.newFixedThreadPool(SCHEMA_THREADS, runnable -> DaemonThreads.create("schema", runnable));
         try {
             List<Future<?>> futures = new ArrayList<>();
             for (Shard shard : shards) {

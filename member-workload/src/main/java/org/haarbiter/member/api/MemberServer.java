@@ -30,8 +30,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.http.HostHeader;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.MemberSettings;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
@@ -43,6 +42,7 @@ import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.jobs.OutboxRelay;
 import org.haarbiter.member.ratelimit.RateLimits;
 import org.haarbiter.member.search.SearchClient;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -122,7 +122,7 @@ public final class MemberServer implements AutoCloseable {
             1,
             TimeUnit.MINUTES,
             new ArrayBlockingQueue<>(QUEUE_CAPACITY),
-            task -> Threads.daemon("member", task));
+            task -> DaemonThreads.create("member", task));
 
     /** Creates the server, which listens at once. */
     public MemberServer(

@@ -14,7 +14,7 @@ import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
-import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.settings.MemberSettings;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

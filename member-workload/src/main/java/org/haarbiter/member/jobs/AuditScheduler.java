@@ -18,7 +18,7 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.jobs.AnomalyReport.Anomaly;
@@ -45,7 +45,7 @@ public final class AuditScheduler implements AutoCloseable {
     private final AnomalyReport anomalyReport;
     private final DataSource dataSource;
     private final Scheduler scheduler;
-    private final Thread starter = Threads.daemon("audits", this::startWhenReachable);
+    private final Thread starter = DaemonThreads.create("audits", this::startWhenReachable);
 
     /**
      * Does nothing before {@link #start}.

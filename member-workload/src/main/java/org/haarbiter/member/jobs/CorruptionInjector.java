@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import org.haarbiter.common.settings.SettingsSection;
-import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 
 /** Damages data as no request could, so that one sees the audit find it. One thread. */

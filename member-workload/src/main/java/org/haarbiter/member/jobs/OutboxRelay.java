@@ -16,8 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.haarbiter.member.MemberSettings;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
@@ -26,6 +25,7 @@ import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.derived.RedisCache;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.BindingRow;
 import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.ShardStore;
@@ -79,7 +79,7 @@ public final class OutboxRelay implements AutoCloseable {
     private final List<ChangeSink> immediateSinks = new ArrayList<>();
 
     private final ScheduledThreadPoolExecutor sweeper =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("outbox-sweeper", task));
+            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("outbox-sweeper", task));
 
     /** Members that have just changed. Members that don't fit in are found in the outbox. */
     private final ArrayBlockingQueue<Long> changedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
@@ -123,14 +123,14 @@ public final class OutboxRelay implements AutoCloseable {
     /** Starts the upkeep, which then runs every {@value #SWEEP_INTERVAL_SECONDS} seconds. */
     public void start() {
         for (int i = 0; i < PUBLISHER_THREADS && !immediateSinks.isEmpty(); i++) {
-            publishers.add(Threads.daemon(
+            publishers.add(DaemonThreads.create(
                     "change-publisher",
                     () -> publish(
                             changedMembers,
                             documents -> immediateSinks.forEach(sink -> DerivedStores.offer(sink, documents)))));
         }
         if (!stores.caches().isEmpty()) {
-            publishers.add(Threads.daemon("cache-filler", () -> publish(missedMembers, stores::fillLocal)));
+            publishers.add(DaemonThreads.create("cache-filler", () -> publish(missedMembers, stores::fillLocal)));
         }
         publishers.forEach(Thread::start);
         var unused = sweeper.scheduleWithFixedDelay(

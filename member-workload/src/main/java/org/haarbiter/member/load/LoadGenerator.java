@@ -31,7 +31,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SynchronizedHistogram;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -157,10 +157,10 @@ public final class LoadGenerator {
             .connectTimeout(Duration.ofSeconds(2))
             .version(HttpClient.Version.HTTP_1_1)
             // Its own would make a thread for each request that is under way, and nothing here waits.
-            .executor(Executors.newFixedThreadPool(2, task -> Threads.daemon("client", task)))
+            .executor(Executors.newFixedThreadPool(2, task -> DaemonThreads.create("client", task)))
             .build();
     private final ScheduledThreadPoolExecutor retryScheduler =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("retry", task));
+            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("retry", task));
     private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT);
     private final Queue<LedgerEntry> entries = new ConcurrentLinkedQueue<>();
     private final Queue<Call> bound = new ConcurrentLinkedQueue<>();

@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.haarbiter.common.model.text.TextSanitizer;
-import org.haarbiter.member.MemberSettings;
+import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 
 /** The rate limits: in total, for each caller, and for one member or account. A process has one instance. For any thread. */

@@ -13,11 +13,11 @@ import java.util.concurrent.Semaphore;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.derived.SearchCluster;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -10,7 +10,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.GroupPool.Step;
@@ -35,7 +35,7 @@ final class DeferredWriter implements AutoCloseable {
     /** The changes that nobody waits for. A change that doesn't fit in is found later, like the leftovers of dead requests. */
     private final ArrayBlockingQueue<DeferredWrite> deferred = new ArrayBlockingQueue<>(MAX_DEFERRED);
 
-    private final Thread writer = Threads.daemon("deferred-writer", this::flushDeferred);
+    private final Thread writer = DaemonThreads.create("deferred-writer", this::flushDeferred);
     private volatile boolean closing;
 
     DeferredWriter(ShardExecutor executor) {

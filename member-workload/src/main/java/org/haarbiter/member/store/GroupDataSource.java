@@ -16,7 +16,7 @@ import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.dns.DnsResolver;
 import org.jspecify.annotations.Nullable;
 
@@ -126,7 +126,7 @@ final class GroupDataSource implements DataSource {
     /** Connects, but gives up if the name moves to another server. Otherwise a server that hangs would hold this thread for 2 s. */
     private Connection connectUnlessMoved(String url, Properties properties) throws SQLException {
         CompletableFuture<Connection> future = new CompletableFuture<>();
-        Threads.daemon("connects", () -> {
+        DaemonThreads.create("connects", () -> {
                     try {
                         Connection connection = DriverManager.getConnection(url, properties);
                         if (!future.complete(connection)) {

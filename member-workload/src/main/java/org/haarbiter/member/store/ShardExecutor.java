@@ -18,11 +18,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsException;
-import org.haarbiter.member.MemberSettings;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.GroupPool.Step;
 import org.haarbiter.member.store.ShardSql.RowMapper;
 import org.haarbiter.member.store.ShardSql.Work;
@@ -76,12 +76,12 @@ final class ShardExecutor implements AutoCloseable {
     private final Set<Shard> verifiedShards = ConcurrentHashMap.newKeySet();
 
     private final ScheduledThreadPoolExecutor housekeeper =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("pool-housekeeper", task));
+            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("pool-housekeeper", task));
     private final Semaphore outageWaiters = new Semaphore(MAX_OUTAGE_WAITERS);
     private final Semaphore probeSlots = new Semaphore(MAX_PROBED_GROUPS);
     private final Semaphore replicaReads = new Semaphore(MAX_REPLICA_READS);
     private final ScheduledThreadPoolExecutor evictor =
-            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("connection-evictor", task));
+            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("connection-evictor", task));
     private volatile boolean closing;
 
     ShardExecutor(MemberSettings settings, int graceMillis) throws IOException {
@@ -227,7 +227,7 @@ final class ShardExecutor implements AutoCloseable {
             probeSlots.release();
             return;
         }
-        Threads.daemon("probe-" + name, () -> {
+        DaemonThreads.create("probe-" + name, () -> {
                     try {
                         while (!closing && group.isUnresponsive() && !probe(name, group)) {
                             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(PROBE_INTERVAL_MILLIS));

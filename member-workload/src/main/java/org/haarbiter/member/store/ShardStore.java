@@ -7,10 +7,10 @@ import java.io.IOException;
 import java.util.List;
 import javax.sql.DataSource;
 import org.haarbiter.common.settings.SettingsException;
-import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.settings.MemberSettings;
 
 /** The entry point to the shards: owns their connections and their schema, and gives access to the tables. Thread-safe. */
 public final class ShardStore implements AutoCloseable {

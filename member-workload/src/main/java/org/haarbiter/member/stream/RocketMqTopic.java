@@ -21,10 +21,10 @@ import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.exception.RemotingException;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.derived.ChangeSink;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.settings.MemberSettings;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

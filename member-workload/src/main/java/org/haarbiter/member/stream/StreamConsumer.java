@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStore.Progress;
 import org.haarbiter.member.derived.DerivedStoreException;
@@ -81,7 +81,7 @@ public final class StreamConsumer implements AutoCloseable {
         this.topic = topic;
         this.store = store;
         this.gapHandler = gapHandler;
-        this.thread = Threads.daemon("consumer-" + name, this::run);
+        this.thread = DaemonThreads.create("consumer-" + name, this::run);
     }
 
     private void run() {

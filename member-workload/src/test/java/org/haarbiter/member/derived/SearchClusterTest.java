@@ -11,8 +11,8 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.MemberSettings;
 import org.haarbiter.member.api.HttpLimits;
+import org.haarbiter.member.settings.MemberSettings;
 import org.junit.jupiter.api.Test;
 
 /** What a cluster's refusals mean. A feed goes on behind a document that is left out, and says that the cluster has it. */

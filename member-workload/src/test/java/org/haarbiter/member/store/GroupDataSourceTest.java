@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
-import org.haarbiter.member.Threads;
+import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.dns.DnsResolver;
 import org.junit.jupiter.api.Test;
 import org.xbill.DNS.ARecord;
@@ -65,7 +65,7 @@ class GroupDataSourceTest {
         InetAddress loopback = InetAddress.getLoopbackAddress();
         try (DatagramSocket dns = new DatagramSocket(0, loopback);
                 ServerSocket hungServer = new ServerSocket(0, 5, loopback)) {
-            Threads.daemon("dns", () -> serveDns(dns)).start();
+            DaemonThreads.create("dns", () -> serveDns(dns)).start();
             GroupDataSource source = new GroupDataSource(
                     new DnsResolver(List.of(new HostPort("127.0.0.1", dns.getLocalPort()))),
                     new HostPort("a-rw.example", hungServer.getLocalPort()),

@@ -1,11 +1,11 @@
-package org.haarbiter.member;
+package org.haarbiter.member.concurrent;
 
 /** Makes threads that keep no process from ending. */
-public final class Threads {
-    private Threads() {}
+public final class DaemonThreads {
+    private DaemonThreads() {}
 
     /** Creates a daemon thread that isn't started yet. */
-    public static Thread daemon(String name, Runnable task) {
+    public static Thread create(String name, Runnable task) {
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);
         return thread;

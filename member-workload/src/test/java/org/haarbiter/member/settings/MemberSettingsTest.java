@@ -1,4 +1,4 @@
-package org.haarbiter.member;
+package org.haarbiter.member.settings;
 
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;

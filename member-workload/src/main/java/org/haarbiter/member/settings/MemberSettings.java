@@ -1,4 +1,4 @@
-package org.haarbiter.member;
+package org.haarbiter.member.settings;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -87,7 +87,7 @@ public record MemberSettings(
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9]([A-Za-z0-9.-]{0,250}[A-Za-z0-9])?\\.?");
 
     /** These settings without the stream: the service then brings changes to the copies itself. */
-    MemberSettings withoutStream() {
+    public MemberSettings withoutStream() {
         return new MemberSettings(
                 listen,
                 hostNames,

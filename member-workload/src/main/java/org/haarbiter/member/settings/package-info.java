@@ -1,0 +1,5 @@
+/** The configuration file of the member service. */
+@NullMarked
+package org.haarbiter.member.settings;
+
+import org.jspecify.annotations.NullMarked;
