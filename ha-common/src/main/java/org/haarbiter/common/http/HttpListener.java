@@ -108,6 +108,14 @@ public final class HttpListener implements AutoCloseable {
         }
     }
 
+    /**
+     * The load that a listener accepts. A connection or request beyond it is closed without a response.
+     *
+     * @param threads the maximum number of requests that are handled at once, 1 or more
+     * @param queuedRequests the maximum number of requests that wait for a thread, 1 or more
+     */
+    public record Capacity(int threads, int queuedRequests, int connections, int connectionsPerAddress) {}
+
     private final String name;
     private final @Nullable TlsContext tls;
     private final Function<Request, Reply> handler;
@@ -133,19 +141,31 @@ public final class HttpListener implements AutoCloseable {
             int maxThreads,
             Function<Request, Reply> handler)
             throws IOException {
+        this(name, address, tls, new Capacity(maxThreads, maxThreads, MAX_CONNECTIONS, MAX_PER_ADDRESS), handler);
+    }
+
+    /** Listens at once, with an explicit capacity. The other parameters are those of the first constructor. */
+    public HttpListener(
+            String name,
+            InetSocketAddress address,
+            @Nullable TlsContext tls,
+            Capacity capacity,
+            Function<Request, Reply> handler)
+            throws IOException {
         this.name = name;
         this.tls = tls;
         this.eventLoops = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory(name + "-net", true), NioIoHandler.newFactory());
         this.executor = new ThreadPoolExecutor(
-                maxThreads,
-                maxThreads,
+                capacity.threads(),
+                capacity.threads(),
                 60,
                 TimeUnit.SECONDS,
-                new ArrayBlockingQueue<>(maxThreads),
+                new ArrayBlockingQueue<>(capacity.queuedRequests()),
                 new DefaultThreadFactory(name, true));
         this.handler = handler;
-        this.acceptor = new TlsAcceptor(name, MAX_CONNECTIONS, MAX_PER_ADDRESS, tls != null, Ticker.SYSTEM);
+        this.acceptor = new TlsAcceptor(
+                name, capacity.connections(), capacity.connectionsPerAddress(), tls != null, Ticker.SYSTEM);
         executor.allowCoreThreadTimeOut(true);
         ChannelFuture bindFuture = acceptor.newBootstrap(eventLoops, this::accept)
                 .childOption(ChannelOption.TCP_NODELAY, true)

@@ -4,12 +4,9 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpServer;
 import io.prometheus.client.CollectorRegistry;
 import io.prometheus.client.Histogram;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.URLDecoder;
 import java.nio.ByteBuffer;
@@ -22,15 +19,14 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.http.HostHeader;
+import org.haarbiter.common.http.HttpListener;
+import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
@@ -57,15 +53,15 @@ public final class MemberServer implements AutoCloseable {
     private static final int QUEUE_CAPACITY = 2_000;
     private static final int MAX_CONNECTIONS = 10_000;
 
-    /** The backlog for clients that connect at once. A client that the system can't queue retries after a second. */
-    private static final int BACKLOG = 2_000;
-
     private static final int MAX_RESULTS = 200;
     private static final Histogram REQUEST_SECONDS = Histogram.build(
                     "member_request_duration_seconds", "From a request's arrival to its answer.")
             .labelNames("route", "status")
             .buckets(.001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5)
             .register();
+    private static final Set<Integer> RETRYABLE = Set.of(429, 503, 504);
+    private static final String JSON = "application/json";
+    private static final String SOURCE = "Source";
     private static final String SHARD = "shard";
     private static final String METRICS = "GET metrics/1";
     private static final Set<String> ROUTES = Set.of(
@@ -79,14 +75,6 @@ public final class MemberServer implements AutoCloseable {
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
     private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
-
-    /**
-     * The answer to a caller.
-     *
-     * @param body JSON
-     * @param source where the data was read: {@code shard}, {@code cache}, {@code replica} or {@code search}
-     */
-    private record ApiResponse(int status, String body, String source) {}
 
     /** A request that isn't right. */
     private static final class RejectedException extends Exception {
@@ -115,20 +103,12 @@ public final class MemberServer implements AutoCloseable {
     private final Set<String> hosts;
 
     private final @Nullable SearchClient search;
-    private final HttpServer server;
-    private final ThreadPoolExecutor executor = new ThreadPoolExecutor(
-            THREADS,
-            THREADS,
-            1,
-            TimeUnit.MINUTES,
-            new ArrayBlockingQueue<>(QUEUE_CAPACITY),
-            task -> DaemonThreads.create("member", task));
+    private final HttpListener listener;
 
     /** Creates the server, which listens at once. */
     public MemberServer(
             MemberSettings settings, ShardStore shards, Bindings bindings, DerivedStores stores, OutboxRelay relay)
             throws IOException {
-        HttpLimits.set(MAX_CONNECTIONS);
         this.settings = settings;
         this.shards = shards;
         this.bindings = bindings;
@@ -140,13 +120,14 @@ public final class MemberServer implements AutoCloseable {
                 : new SearchClient(settings, settings.stores().search());
         this.hosts = new HashSet<>(settings.hostNames());
         hosts.add(settings.listen().host().toLowerCase(Locale.ROOT));
-        this.server = HttpServer.create(
+        this.listener = new HttpListener(
+                "member",
                 new InetSocketAddress(
                         settings.listen().host(), settings.listen().port()),
-                BACKLOG);
-        server.setExecutor(executor);
-        server.createContext("/", this::handle);
-        server.start();
+                null,
+                // All clients may be behind one load balancer, so one address may use all connections.
+                new HttpListener.Capacity(THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS),
+                this::handle);
     }
 
     /** The address at which the server listens. */
@@ -154,52 +135,39 @@ public final class MemberServer implements AutoCloseable {
         return settings.listen();
     }
 
-    private void handle(HttpExchange exchange) throws IOException {
+    private Reply handle(Request request) {
         long startNanos = System.nanoTime();
         List<String> path =
-                List.of(exchange.getRequestURI().getRawPath().substring(1).split("/", -1));
-        String route = route(exchange.getRequestMethod(), path);
-        ApiResponse response;
+                List.of(request.uri().getRawPath().replaceFirst("^/", "").split("/", -1));
+        String route = route(request.method(), path);
+        Reply response;
         try {
-            response = dispatch(exchange, path, route);
+            response = dispatch(request, path, route);
         } catch (RejectedException e) {
-            if (e.status == 429 || e.status == 503) {
-                exchange.getResponseHeaders().set("Retry-After", "1");
-            }
             response = jsonResponse(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
-            LOG.info("{} {}: {}", exchange.getRequestMethod(), exchange.getRequestURI(), e.getMessage());
-            exchange.getResponseHeaders().set("Retry-After", "1");
+            LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
             response = e.outcomeUnknown()
                     ? jsonResponse(
                             504,
                             Map.of("error", "what became of it isn't known: ask again with the same Idempotency-Key"))
                     : jsonResponse(503, Map.of("error", "group " + e.group() + " doesn't answer: ask again"));
         } catch (DerivedStoreException e) {
-            LOG.info("{} {}: {}", exchange.getRequestMethod(), exchange.getRequestURI(), e.getMessage());
-            exchange.getResponseHeaders().set("Retry-After", "1");
+            LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
             response = jsonResponse(503, Map.of("error", "search doesn't answer: ask again"));
         } catch (RuntimeException e) {
-            LOG.error("{} {} failed", exchange.getRequestMethod(), exchange.getRequestURI(), e);
+            LOG.error("{} {} failed", request.method(), request.uri(), e);
             response = jsonResponse(500, Map.of("error", "a fault of the service (its log says more)"));
-        }
-        byte[] bytes = response.body().getBytes(StandardCharsets.UTF_8);
-        if (!exchange.getResponseHeaders().containsKey("Content-Type")) {
-            exchange.getResponseHeaders().set("Content-Type", "application/json");
-        }
-        exchange.getResponseHeaders().set("Source", response.source());
-        exchange.sendResponseHeaders(response.status(), bytes.length);
-        try (OutputStream out = exchange.getResponseBody()) {
-            out.write(bytes);
         }
         REQUEST_SECONDS
                 .labels(route, Integer.toString(response.status()))
                 .observe((System.nanoTime() - startNanos) / 1e9);
+        return RETRYABLE.contains(response.status()) ? response.with("Retry-After", "1") : response;
     }
 
-    private ApiResponse jsonResponse(int status, Map<String, Object> body) {
+    private Reply jsonResponse(int status, Map<String, Object> body) {
         try {
-            return new ApiResponse(status, mapper.writeValueAsString(body), SHARD);
+            return new Reply(status, JSON, mapper.writeValueAsString(body)).with(SOURCE, SHARD);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("numbers and texts only", e);
         }
@@ -211,10 +179,9 @@ public final class MemberServer implements AutoCloseable {
         return ROUTES.contains(route) ? route : "unknown";
     }
 
-    private ApiResponse dispatch(HttpExchange exchange, List<String> path, String route)
+    private Reply dispatch(Request request, List<String> path, String route)
             throws RejectedException, ShardException, DerivedStoreException {
-        String untrustedHost =
-                HostHeader.untrustedHost(exchange.getRequestHeaders().getFirst("Host"), hosts);
+        String untrustedHost = HostHeader.untrustedHost(request.headers().get("Host"), hosts);
         if (untrustedHost != null) {
             throw new RejectedException(
                     403,
@@ -222,9 +189,10 @@ public final class MemberServer implements AutoCloseable {
                             + "' (must be an address, localhost, or one of 'allowed-hosts' in the service's settings)");
         }
         if (route.equals(METRICS)) {
-            return metrics(exchange);
+            return new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry))
+                    .with(SOURCE, "service");
         }
-        String caller = Objects.requireNonNullElse(exchange.getRequestHeaders().getFirst("Caller"), "");
+        String caller = Objects.requireNonNullElse(request.headers().get("Caller"), "");
         String subject = String.join(
                 "/", path.subList(1, Math.min(path.size(), path.get(0).equals("members") ? 2 : 3)));
         String limitError = limits.check(caller, subject);
@@ -232,44 +200,47 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(429, limitError);
         }
         return switch (route) {
-            case "POST members/1" -> createMember(idempotencyKey(exchange));
-            case "GET members/1" ->
-                searchByPlatform(caller, exchange.getRequestURI().getRawQuery());
-            case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(exchange));
+            case "POST members/1" -> createMember(idempotencyKey(request));
+            case "GET members/1" -> searchByPlatform(caller, request.uri().getRawQuery());
+            case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(request));
             case "GET accounts/3" -> account(account(path.get(1), path.get(2)));
             case "PUT members/5", "DELETE members/5" -> {
                 long member = parseId(path.get(1));
                 Account account = account(path.get(3), path.get(4));
                 if (!path.get(2).equals("accounts")) {
-                    throw notFound(exchange);
+                    throw notFound(request);
                 }
                 BindResponse result = route.startsWith("PUT")
-                        ? bindings.bind(member, account, idempotencyKey(exchange))
-                        : bindings.unbind(member, account, idempotencyKey(exchange));
+                        ? bindings.bind(member, account, idempotencyKey(request))
+                        : bindings.unbind(member, account, idempotencyKey(request));
                 if (result.version() > 0) {
                     relay.onChanged(member);
                 }
                 yield jsonResponse(member, account, result);
             }
-            default -> throw notFound(exchange);
+            default -> throw notFound(request);
         };
     }
 
-    private static ApiResponse metrics(HttpExchange exchange) {
-        exchange.getResponseHeaders().set("Content-Type", MetricsText.CONTENT_TYPE);
-        return new ApiResponse(200, MetricsText.of(CollectorRegistry.defaultRegistry), "service");
+    /**
+     * Creates a 200 reply with a JSON body.
+     *
+     * @param source where the data was read: {@code shard}, {@code cache}, {@code replica} or {@code search}
+     */
+    private static Reply ok(String body, String source) {
+        return new Reply(200, JSON, body).with(SOURCE, source);
     }
 
-    private static RejectedException notFound(HttpExchange exchange) {
+    private static RejectedException notFound(Request request) {
         return new RejectedException(
                 404,
-                exchange.getRequestMethod() + " " + exchange.getRequestURI().getRawPath()
+                request.method() + " " + request.uri().getRawPath()
                         + " (must be POST /members, GET /members/ID, GET /members?platform=PLATFORM, GET /accounts/PLATFORM/ACCOUNT,"
                         + " or PUT or DELETE /members/ID/accounts/PLATFORM/ACCOUNT)");
     }
 
-    private static String idempotencyKey(HttpExchange exchange) throws RejectedException {
-        String token = exchange.getRequestHeaders().getFirst("Idempotency-Key");
+    private static String idempotencyKey(Request request) throws RejectedException {
+        String token = request.headers().get("Idempotency-Key");
         if (token == null || !TOKEN.matcher(token).matches()) {
             throw new RejectedException(
                     400,
@@ -280,8 +251,8 @@ public final class MemberServer implements AutoCloseable {
     }
 
     /** The least version that the client demands, so that it sees its own write whatever a cache has. */
-    private static long minVersion(HttpExchange exchange) throws RejectedException {
-        String version = exchange.getRequestHeaders().getFirst("Min-Version");
+    private static long minVersion(Request request) throws RejectedException {
+        String version = request.headers().get("Min-Version");
         if (version == null) {
             return 0;
         }
@@ -325,7 +296,7 @@ public final class MemberServer implements AutoCloseable {
     }
 
     /** Creates a member. Its number follows from the token, so that a repeated request makes no second member. */
-    private ApiResponse createMember(String token) throws ShardException {
+    private Reply createMember(String token) throws ShardException {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8));
             long id;
@@ -346,13 +317,13 @@ public final class MemberServer implements AutoCloseable {
      * Reads a member from the first source that has it: the near cache, a near replica, the shard's primary. Search answers while the
      * whole group is away.
      */
-    private ApiResponse getMember(String caller, long id, long minVersion) throws RejectedException, ShardException {
+    private Reply getMember(String caller, long id, long minVersion) throws RejectedException, ShardException {
         String name = Long.toString(id);
         MemberDocument cached = stores.getLocal(name);
         if (cached != null && cached.version() >= minVersion) {
-            return new ApiResponse(200, cached.body(), "cache");
+            return ok(cached.body(), "cache");
         }
-        ApiResponse fromReplica = readFromReplica(id, minVersion);
+        Reply fromReplica = readFromReplica(id, minVersion);
         if (fromReplica != null) {
             relay.onCacheMiss(id);
             return fromReplica;
@@ -370,7 +341,7 @@ public final class MemberServer implements AutoCloseable {
             if (found == null || found.version() < minVersion) {
                 throw e;
             }
-            return new ApiResponse(200, found.body(), "search");
+            return ok(found.body(), "search");
         }
         if (member == null) {
             throw new RejectedException(404, "no member " + id);
@@ -383,16 +354,16 @@ public final class MemberServer implements AutoCloseable {
         if (System.nanoTime() - startNanos < OutboxRelay.FILL_TIMEOUT_NANOS) {
             stores.fillLocal(List.of(document));
         }
-        return new ApiResponse(200, document.body(), SHARD);
+        return ok(document.body(), SHARD);
     }
 
     /** Reads a member from a replica. The result isn't cached: it may be older than the version that the cache had. */
-    private @Nullable ApiResponse readFromReplica(long member, long minVersion) {
+    private @Nullable Reply readFromReplica(long member, long minVersion) {
         try {
             MemberProfile found = shards.members().readFromReplica(member);
             return found == null || found.version() < minVersion
                     ? null
-                    : new ApiResponse(200, MemberDocument.of(found).body(), "replica");
+                    : ok(MemberDocument.of(found).body(), "replica");
         } catch (ShardException e) {
             LOG.info("member {} is on no replica that answers: {}", member, e.getMessage());
             return null;
@@ -408,7 +379,7 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    private ApiResponse searchByPlatform(String caller, @Nullable String query)
+    private Reply searchByPlatform(String caller, @Nullable String query)
             throws RejectedException, DerivedStoreException {
         Matcher matcher = QUERY.matcher(String.valueOf(query));
         if (!matcher.matches()) {
@@ -423,8 +394,7 @@ public final class MemberServer implements AutoCloseable {
         if (count < 1 || count > MAX_RESULTS) {
             throw new RejectedException(400, "limit=" + limit + " (must be 1 to " + MAX_RESULTS + ")");
         }
-        return new ApiResponse(
-                200,
+        return ok(
                 mapper.createObjectNode()
                         .set(
                                 "members",
@@ -434,7 +404,7 @@ public final class MemberServer implements AutoCloseable {
                 "search");
     }
 
-    private ApiResponse account(Account account) throws RejectedException, ShardException {
+    private Reply account(Account account) throws RejectedException, ShardException {
         if (shards.audit().locked(account)) {
             throw new RejectedException(
                     409, account + " is locked: two members have it, and a person must decide whose it is");
@@ -446,7 +416,7 @@ public final class MemberServer implements AutoCloseable {
         return jsonResponse(200, Map.of("member", Long.toString(member)));
     }
 
-    private ApiResponse jsonResponse(long member, Account account, BindResponse result) throws RejectedException {
+    private Reply jsonResponse(long member, Account account, BindResponse result) throws RejectedException {
         return switch (result.result()) {
             case BOUND, FREE -> jsonResponse(200, Map.of("member", Long.toString(member), "version", result.version()));
             // Never by whom.
@@ -460,8 +430,7 @@ public final class MemberServer implements AutoCloseable {
 
     @Override
     public void close() {
-        server.stop(0);
-        executor.shutdownNow();
+        listener.close();
     }
 
     /** Logs an unfinished request for {@link Bindings}; {@link OutboxRelay} finds the remaining work. */

@@ -11,15 +11,12 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.member.api.HttpLimits;
 import org.haarbiter.member.settings.MemberSettings;
 import org.junit.jupiter.api.Test;
 
 /** What a cluster's refusals mean. A feed goes on behind a document that is left out, and says that the cluster has it. */
 class SearchClusterTest {
     private static void put(int status, String response) throws IOException, DerivedStoreException {
-        // Those of the first server in a process count for all, the service's too.
-        HttpLimits.set(10_000);
         HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         node.createContext("/", exchange -> {
             byte[] body = response.getBytes(StandardCharsets.UTF_8);
