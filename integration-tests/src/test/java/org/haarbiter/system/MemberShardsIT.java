@@ -166,7 +166,7 @@ class MemberShardsIT {
                 plainFile,
                 Files.readString(workDir.resolve("member.yaml"))
                         .replace(":18080", ":18083")
-                        .replaceAll("(?m)^(centre|caches|  north|stream):.*\\n", ""));
+                        .replaceAll("(?m)^(site|caches|  north|stream):.*\\n", ""));
         MemberSettings withoutStores = MemberSettings.read(plainFile);
         verifyCheckerDetectsViolations(
                 withoutStores,
