@@ -218,7 +218,7 @@ class HactlAccessTest {
     /** The first line of what a caller sends; empty where he sends nothing. */
     private static String readRequestLine(ServerSocket listener, TlsSettings identity) {
         try (SSLSocket caller = (SSLSocket) TlsContext.load(identity)
-                .reloadingServerContext()
+                .serverContext()
                 .getSocketFactory()
                 .createSocket(listener.accept(), null, true)) {
             caller.setUseClientMode(false);

@@ -190,7 +190,7 @@ public final class HttpListener implements AutoCloseable {
 
     private void accept(Channel channel) {
         if (tls != null) {
-            SSLEngine engine = tls.reloadingServerContext().createSSLEngine();
+            SSLEngine engine = tls.serverContext().createSSLEngine();
             engine.setUseClientMode(false);
             engine.setEnabledProtocols(PROTOCOLS);
             // A token does as well.

@@ -393,11 +393,11 @@ public final class TlsContext {
     }
 
     /**
-     * A context like {@link #server}, for users that keep one context for ever. The user must take care of the protocols and of the
-     * other end's certificate.
+     * The context of {@link #server} as a JDK context. Request it for each connection, since reloading the files replaces it. The caller
+     * must set the protocols and client authentication.
      */
-    public SSLContext reloadingServerContext() {
-        return new ReloadingSslContext(this);
+    public SSLContext serverContext() {
+        return ((JdkSslContext) server()).context();
     }
 
     /** The context for a client other than the link. Ask for it at each connection. */

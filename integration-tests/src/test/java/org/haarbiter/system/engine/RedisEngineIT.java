@@ -544,7 +544,7 @@ class RedisEngineIT extends RedisContract {
 
     private static ServerSocket listenWithTls(TlsSettings tls) throws IOException {
         return TlsContext.load(tls)
-                .reloadingServerContext()
+                .serverContext()
                 .getServerSocketFactory()
                 .createServerSocket(0, 1, InetAddress.getLoopbackAddress());
     }
