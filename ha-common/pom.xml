@@ -12,6 +12,12 @@
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-codec-http</artifactId></dependency>
+    <dependency>
+      <groupId>io.netty</groupId><artifactId>netty-codec-protobuf</artifactId>
+      <exclusions>
+        <exclusion><groupId>com.google.protobuf.nano</groupId><artifactId>protobuf-javanano</artifactId></exclusion>
+      </exclusions>
+    </dependency>
     <dependency><groupId>org.snakeyaml</groupId><artifactId>snakeyaml-engine</artifactId></dependency>
     <dependency><groupId>net.java.dev.jna</groupId><artifactId>jna</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>

@@ -7,9 +7,11 @@ import com.google.protobuf.Parser;
 import com.google.protobuf.WireFormat;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.handler.codec.ByteToMessageDecoder;
+import io.netty.handler.codec.DecoderException;
+import io.netty.handler.codec.protobuf.ProtobufVarint32FrameDecoder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.WireException;
@@ -19,7 +21,7 @@ import org.haarbiter.common.protocol.WireLimits;
  * Decodes bytes to frames. A frame's length is checked before anything is allocated for it. Its sender's allowance is checked before
  * anything is parsed.
  */
-final class FrameDecoder extends ByteToMessageDecoder {
+final class FrameDecoder extends ProtobufVarint32FrameDecoder {
     /** Decides whether a frame is read or dropped. */
     interface FrameFilter {
         /**
@@ -30,15 +32,12 @@ final class FrameDecoder extends ByteToMessageDecoder {
         boolean admit(ChannelHandlerContext context, int bytes);
     }
 
-    private static final int LENGTH_BYTES = 3;
-
     /** The frame length below which fields aren't counted: a shorter frame can't have enough fields to matter. */
     private static final int FIELD_COUNT_THRESHOLD_BYTES = 2 << 10;
 
     /** A parser that drops unknown fields. If they were kept, a hostile peer could use them to exhaust the heap. */
     private static final Parser<LinkFrame> PARSER = DiscardUnknownFieldsParser.wrap(LinkFrame.parser());
 
-    private final int maxBytes;
     private final FrameFilter filter;
 
     /**
@@ -47,48 +46,41 @@ final class FrameDecoder extends ByteToMessageDecoder {
      * @param maxBytes the longest frame
      */
     FrameDecoder(int maxBytes, FrameFilter filter) {
-        this.maxBytes = maxBytes;
+        super(maxBytes);
         this.filter = filter;
     }
 
     @Override
-    protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws WireException {
-        int start = in.readerIndex();
-        int length = 0;
-        for (int i = 0; ; i++) {
-            if (i == LENGTH_BYTES) {
-                throw new WireException("frame length: more than " + LENGTH_BYTES + " bytes long (must be at most "
-                        + WireLimits.MAX_FRAME_BYTES + "); is this an agent's or a master's link port?");
-            }
-            if (!in.isReadable()) {
-                in.readerIndex(start);
-                return;
-            }
-            byte next = in.readByte();
-            length |= (next & 0x7f) << (7 * i);
-            if (next >= 0) {
-                break;
-            }
+    protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws Exception {
+        List<Object> bodies = new ArrayList<>(1);
+        try {
+            super.decode(context, in, bodies);
+        } catch (DecoderException e) {
+            throw new WireException(
+                    "frame length: " + e.getMessage() + "; is this an agent's or a master's link port?");
         }
-        if (length > maxBytes) {
-            throw new WireException("frame length: " + length + " (must be at most " + maxBytes + ")");
-        }
-        if (in.readableBytes() < length) {
-            in.readerIndex(start);
+        if (bodies.isEmpty()) {
             return;
         }
-        if (filter.admit(context, length)) {
-            try {
-                ByteBuffer message = in.nioBuffer(in.readerIndex(), length);
-                if (length > FIELD_COUNT_THRESHOLD_BYTES) {
-                    countFields(CodedInputStream.newInstance(message.duplicate()), LinkFrame.getDescriptor(), 0);
-                }
-                out.add(PARSER.parseFrom(CodedInputStream.newInstance(message)));
-            } catch (IOException e) {
-                throw new WireException("frame: " + e.getMessage() + " (must be a LinkFrame message)");
+        ByteBuf body = (ByteBuf) bodies.get(0);
+        try {
+            if (filter.admit(context, body.readableBytes())) {
+                out.add(parse(body.nioBuffer()));
             }
+        } finally {
+            body.release();
         }
-        in.skipBytes(length);
+    }
+
+    private static LinkFrame parse(ByteBuffer message) throws WireException {
+        try {
+            if (message.remaining() > FIELD_COUNT_THRESHOLD_BYTES) {
+                countFields(CodedInputStream.newInstance(message.duplicate()), LinkFrame.getDescriptor(), 0);
+            }
+            return PARSER.parseFrom(CodedInputStream.newInstance(message));
+        } catch (IOException e) {
+            throw new WireException("frame: " + e.getMessage() + " (must be a LinkFrame message)");
+        }
     }
 
     /** Counts a frame's fields, to limit them: a list of empty items takes some hundred times its length in memory. */

@@ -4,15 +4,16 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufInputStream;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.CorruptedFrameException;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.codec.TooLongFrameException;
 import java.io.IOException;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.protocol.FormatVersion;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads frames: a length of four bytes, the number of a {@link PeerMessage}, the call, and the message as protobuf. The
@@ -20,7 +21,7 @@ import org.haarbiter.common.protocol.FormatVersion;
  * cluster's group id. Whatever doesn't fit ends the connection before anything is made of it: a length is checked before a byte is kept
  * for it, a kind before its body is looked at.
  */
-final class RaftFrameDecoder extends ByteToMessageDecoder {
+final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
     static final String GREETING = "HARAFT" + FormatVersion.CURRENT + " ";
     private static final Pattern ANY_GREETING = Pattern.compile("HARAFT([0-9]{1,9}) (.*)", Pattern.DOTALL);
     private static final int MAX_GREETING_BYTES = 128;
@@ -40,6 +41,7 @@ final class RaftFrameDecoder extends ByteToMessageDecoder {
     }
 
     private RaftFrameDecoder(String groupId, boolean expectsRequests, boolean greeted) {
+        super(Integer.BYTES + RaftFrame.MAX_BYTES, 0, Integer.BYTES, 0, Integer.BYTES);
         this.groupId = groupId;
         this.expectsRequests = expectsRequests;
         this.greeted = greeted;
@@ -60,30 +62,36 @@ final class RaftFrameDecoder extends ByteToMessageDecoder {
     }
 
     @Override
-    protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws Exception {
+    protected @Nullable Object decode(ChannelHandlerContext context, ByteBuf in) throws Exception {
         if (discarding) {
             in.skipBytes(in.readableBytes());
         }
-        if (in.readableBytes() < Integer.BYTES) {
-            return;
+        ByteBuf body = (ByteBuf) super.decode(context, in);
+        if (body == null) {
+            return null;
         }
-        int length = in.getInt(in.readerIndex());
+        try {
+            if (greeted) {
+                return decodeFrame(body);
+            }
+            checkGreeting(body.toString(StandardCharsets.UTF_8));
+            return null;
+        } finally {
+            body.release();
+        }
+    }
+
+    /** Checks the length here, because the limits change after the greeting and Netty's limit is fixed. */
+    @Override
+    protected long getUnadjustedFrameLength(ByteBuf in, int offset, int fieldLength, ByteOrder order) {
+        long length = super.getUnadjustedFrameLength(in, offset, fieldLength, order);
         int maxLength = greeted ? RaftFrame.MAX_BYTES : MAX_GREETING_BYTES;
         int minLength = greeted ? RaftFrame.HEADER_BYTES : 1;
         if (length < minLength || length > maxLength) {
             throw new TooLongFrameException(
                     "a frame says it has " + length + " bytes (must be " + minLength + " to " + maxLength + ")");
         }
-        if (in.readableBytes() < Integer.BYTES + length) {
-            return;
-        }
-        in.skipBytes(Integer.BYTES);
-        ByteBuf body = in.readSlice(length);
-        if (greeted) {
-            out.add(decodeFrame(body));
-        } else {
-            checkGreeting(body.toString(StandardCharsets.UTF_8));
-        }
+        return length;
     }
 
     private void checkGreeting(String text) {
