@@ -5,7 +5,10 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** A value for each of the senders that were asked about last. For any thread. */
+/**
+ * A bounded map that evicts the least recently used entry. Thread-safe. {@link RateLimiter} gives the measured reason for not using
+ * Caffeine.
+ */
 public final class LruMap<K, V> {
     private final int maxSize;
     private final Map<K, V> values = new LinkedHashMap<>(16, 0.75f, true);
