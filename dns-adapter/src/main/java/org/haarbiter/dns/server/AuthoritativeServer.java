@@ -66,7 +66,7 @@ public final class AuthoritativeServer implements AutoCloseable {
     private final Supplier<Staleness> staleness;
     private final Ticker ticker;
     private final DnsServerMetrics metrics = new DnsServerMetrics();
-    private final DnsLogThrottle warnings;
+    private final DnsWarningLog warnings;
     private final RegionNames regions;
     private final @Nullable RegionsFile regionsFile;
     private final Cookies cookies;
@@ -104,7 +104,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         this.epoll = epoll;
         this.tcpLimits = new ConnectionLimits(
                 "dns", settings.tcp().maxConnections(), settings.tcp().maxConnectionsPerClient());
-        this.warnings = new DnsLogThrottle(LOG, ticker);
+        this.warnings = new DnsWarningLog(LOG, ticker);
         this.regions = new RegionNames(settings.regions());
         this.regionsFile = settings.regionsFile() == null ? null : new RegionsFile(settings.regionsFile(), regions);
         this.cookies = new Cookies(cookieSecret(settings));
@@ -427,7 +427,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
 
         @Override
-        public DnsLogThrottle warnings() {
+        public DnsWarningLog warnings() {
             return warnings;
         }
 

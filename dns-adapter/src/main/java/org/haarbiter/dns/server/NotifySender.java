@@ -51,7 +51,7 @@ final class NotifySender {
     private static final long[] RETRY_DELAYS_MILLIS = {500, 1_000, 2_000, 4_000, 8_000, 16_000};
 
     private final DnsServerMetrics metrics;
-    private final DnsLogThrottle warnings;
+    private final DnsWarningLog warnings;
     private final EventLoopGroup loop;
     private final List<Secondary> secondaries = new ArrayList<>();
     private final SecureRandom random = new SecureRandom();
@@ -93,7 +93,7 @@ final class NotifySender {
      *
      * @param loop an event loop group of one thread; closed by the caller
      */
-    NotifySender(DnsServerSettings settings, DnsServerMetrics metrics, DnsLogThrottle warnings, EventLoopGroup loop) {
+    NotifySender(DnsServerSettings settings, DnsServerMetrics metrics, DnsWarningLog warnings, EventLoopGroup loop) {
         this.metrics = metrics;
         this.warnings = warnings;
         this.loop = loop;
@@ -215,7 +215,7 @@ final class NotifySender {
                     if (!future.isSuccess()) {
                         metrics.sendFailures.increment();
                         warnings.warn(
-                                DnsLogThrottle.Kind.NOTIFY,
+                                DnsWarningLog.Kind.NOTIFY,
                                 () -> "notification of " + secondary.address + " can't be sent: " + future.cause());
                     }
                 });
@@ -263,7 +263,7 @@ final class NotifySender {
         secondary.id = -1;
         metrics.notifyFailures.increment();
         warnings.warn(
-                DnsLogThrottle.Kind.NOTIFY,
+                DnsWarningLog.Kind.NOTIFY,
                 () -> "secondary " + secondary.address + " of " + secondary.zone + " " + reason);
     }
 
@@ -318,7 +318,7 @@ final class NotifySender {
                     } catch (IOException e) {
                         metrics.malformed.increment();
                         warnings.warn(
-                                DnsLogThrottle.Kind.MALFORMED,
+                                DnsWarningLog.Kind.MALFORMED,
                                 () -> "reply of " + secondary.address + " to a notification: " + e.getMessage());
                     }
                     return;
@@ -330,7 +330,7 @@ final class NotifySender {
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
             // A port that nobody listens at, told by the other side's kernel: the repetition comes anyway.
             metrics.sendFailures.increment();
-            warnings.warn(DnsLogThrottle.Kind.NOTIFY, () -> "notifications: " + error);
+            warnings.warn(DnsWarningLog.Kind.NOTIFY, () -> "notifications: " + error);
         }
     }
 }

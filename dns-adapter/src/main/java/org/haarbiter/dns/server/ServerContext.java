@@ -13,7 +13,7 @@ interface ServerContext {
 
     DnsServerMetrics metrics();
 
-    DnsLogThrottle warnings();
+    DnsWarningLog warnings();
 
     TransferHandler transferHandler();
 

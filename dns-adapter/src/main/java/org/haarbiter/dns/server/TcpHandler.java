@@ -125,7 +125,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         if (server.unreadBytes().addAndGet(bytes + ANSWER_OVERHEAD_BYTES) > MAX_UNREAD_BYTES) {
             server.metrics().sendFailures.increment();
             server.warnings()
-                    .warn(DnsLogThrottle.Kind.SEND_FAILURE, () -> client + " asks on and reads no answers; closed");
+                    .warn(DnsWarningLog.Kind.SEND_FAILURE, () -> client + " asks on and reads no answers; closed");
             context.close();
             releaseUnread();
         }
@@ -221,7 +221,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
             server.metrics().malformed.increment();
             server.warnings()
                     .warn(
-                            DnsLogThrottle.Kind.MALFORMED,
+                            DnsWarningLog.Kind.MALFORMED,
                             () -> "TCP query from " + client + " with more than " + MAX_QUERY_BYTES + " bytes; closed");
         } else if (!(error instanceof IOException)) {
             server.metrics().internalErrors.increment();

@@ -72,7 +72,7 @@ final class TransferHandler implements AutoCloseable {
 
     private final DnsServerSettings settings;
     private final DnsServerMetrics metrics;
-    private final DnsLogThrottle warnings;
+    private final DnsWarningLog warnings;
     private final ZoneSource zones;
     private final Map<Name, Key> keys = new HashMap<>();
     private final Supplier<QueryResponder> responders;
@@ -87,7 +87,7 @@ final class TransferHandler implements AutoCloseable {
     TransferHandler(
             DnsServerSettings settings,
             DnsServerMetrics metrics,
-            DnsLogThrottle warnings,
+            DnsWarningLog warnings,
             ZoneSource zones,
             Supplier<QueryResponder> responders) {
         this.settings = settings;
@@ -159,7 +159,7 @@ final class TransferHandler implements AutoCloseable {
         } catch (RejectedExecutionException e) {
             metrics.overloadDropped.increment();
             warnings.warn(
-                    DnsLogThrottle.Kind.OVERLOAD,
+                    DnsWarningLog.Kind.OVERLOAD,
                     () -> "query of " + client + " dropped: " + MAX_QUEUED + " signed ones wait, or " + MAX_TRANSFERS
                             + " transfers are under way");
             connection.done();
@@ -234,7 +234,7 @@ final class TransferHandler implements AutoCloseable {
             int tsigError) {
         metrics.badSignatures.increment();
         warnings.warn(
-                DnsLogThrottle.Kind.BAD_SIGNATURE,
+                DnsWarningLog.Kind.BAD_SIGNATURE,
                 () -> "query of " + client + " signed with key " + signature.getName() + " ("
                         + signature.getAlgorithm() + "): " + Rcode.TSIGstring(tsigError)
                         + " (BADKEY: the key isn't known here; BADSIG: it has another secret; BADTIME: the clocks differ"
@@ -331,7 +331,7 @@ final class TransferHandler implements AutoCloseable {
             } catch (IOException e) {
                 metrics.failedTransfers.increment();
                 warnings.warn(
-                        DnsLogThrottle.Kind.FAILED_TRANSFER,
+                        DnsWarningLog.Kind.FAILED_TRANSFER,
                         () -> "transfer of " + name + " to " + client + " broke off after " + writer.sentBytes()
                                 + " bytes: " + e.getMessage());
             }
@@ -352,7 +352,7 @@ final class TransferHandler implements AutoCloseable {
         if (!allowed) {
             metrics.rejectedTransfers.increment();
             warnings.warn(
-                    DnsLogThrottle.Kind.REFUSED_TRANSFER,
+                    DnsWarningLog.Kind.REFUSED_TRANSFER,
                     () -> "transfer of " + name + " to " + client + " refused: "
                             + (key == null ? "unsigned, and not from transfer-networks" : "signed with " + key.name())
                             + " (transfer-keys are " + zoneSettings.transferKeys() + ")");

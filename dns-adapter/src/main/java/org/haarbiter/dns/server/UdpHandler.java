@@ -98,7 +98,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
             server.metrics().sendFailures.increment();
             server.warnings()
                     .warn(
-                            DnsLogThrottle.Kind.SEND_FAILURE,
+                            DnsWarningLog.Kind.SEND_FAILURE,
                             () -> "UDP at " + context.channel().localAddress() + ": " + error);
         } else {
             server.metrics().internalErrors.increment();

@@ -1,5 +1,6 @@
 package org.haarbiter.common.ratelimit;
 
+import java.time.Duration;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
@@ -43,7 +44,7 @@ public final class ConnectionLimits {
     private volatile int maxPerAddress;
     private final Map<String, Integer> openByAddress = new ConcurrentHashMap<>();
     private final Map<Reason, LongAdder> rejected = new EnumMap<>(Reason.class);
-    private final LogThrottle logThrottle = new LogThrottle();
+    private final LogThrottle<String> logThrottle = new LogThrottle<>(Duration.ofMinutes(1));
     private final AtomicInteger total = new AtomicInteger();
 
     /**
@@ -117,7 +118,9 @@ public final class ConnectionLimits {
     /** Counts and logs the refusal of a peer with a proven identity. Refusals of others at the same address must not hide it in the log. */
     public void recordRejection(Reason reason, String address, CertificateNames peer, String message, long nowNanos) {
         Objects.requireNonNull(rejected.get(reason)).increment();
-        if (logThrottle.shouldLog(address, reason.label() + " " + peer, nowNanos)) {
+        if (logThrottle
+                .tryAcquire(address + " " + reason.label() + " " + peer, nowNanos)
+                .isPresent()) {
             // What was asked for may stand in it.
             LOG.warn(
                     "{}: refused to {}: {}",

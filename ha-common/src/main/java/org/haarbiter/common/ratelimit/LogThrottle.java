@@ -1,49 +1,76 @@
 package org.haarbiter.common.ratelimit;
 
+import java.time.Duration;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.OptionalLong;
 
 /**
- * Keeps peers that fail again and again from filling the log. The same sentence about the same host is due once a minute, and
- * {@link #MAX_PER_MINUTE} in all. Bounded. For any thread.
+ * Keeps repeated failures from flooding the log. In each interval it allows one line per key and {@value #MAX_LINES_PER_INTERVAL} lines
+ * in total. Its memory use is bounded. Thread-safe.
+ *
+ * @param <K> the key that identifies repetitions of a line; it must implement {@code equals} and {@code hashCode}
  */
-final class LogThrottle {
-    private static final long WINDOW_NANOS = TimeUnit.MINUTES.toNanos(1);
-    private static final int MAX_ENTRIES = 1000;
+public final class LogThrottle<K> {
+    private static final int MAX_KEYS = 1000;
 
-    /** The most sentences a minute for all hosts together, since one peer may have many addresses. */
-    static final int MAX_PER_MINUTE = 60;
+    /** The limit for all keys together, since one client can have many addresses. */
+    static final int MAX_LINES_PER_INTERVAL = 60;
 
-    private record Key(String host, String message) {}
+    private static final class LoggedLine {
+        final long nanos;
+        long suppressedSince;
 
-    private final Map<Key, Long> lastLoggedNanos = new LinkedHashMap<>();
+        LoggedLine(long nanos) {
+            this.nanos = nanos;
+        }
+    }
+
+    private final long intervalNanos;
+    private final Map<K, LoggedLine> lastLines = new LinkedHashMap<>();
     private long windowStartNanos;
     private int windowCount;
 
-    /** True if the sentence should be logged now; {@code nowNanos} is monotonic. */
-    synchronized boolean shouldLog(String host, String message, long nowNanos) {
-        Key key = new Key(host, message);
-        Long last = lastLoggedNanos.get(key);
-        if (last != null && nowNanos - last < WINDOW_NANOS) {
-            return false;
+    /** Creates a throttle that allows one line per key in each {@code interval}. */
+    public LogThrottle(Duration interval) {
+        this.intervalNanos = interval.toNanos();
+    }
+
+    /**
+     * Decides whether a line is logged.
+     *
+     * @param nowNanos monotonic time
+     * @return empty if the line must be suppressed; otherwise the number of lines with this key that were suppressed since the last one
+     */
+    public synchronized OptionalLong tryAcquire(K key, long nowNanos) {
+        LoggedLine last = lastLines.get(key);
+        boolean repeated = last != null && nowNanos - last.nanos < intervalNanos;
+        if (repeated || !tryAcquireTotal(nowNanos)) {
+            if (last != null) {
+                last.suppressedSince++;
+            }
+            return OptionalLong.empty();
         }
-        if (windowCount == 0 || nowNanos - windowStartNanos >= WINDOW_NANOS) {
-            windowStartNanos = nowNanos;
-            windowCount = 0;
-        }
-        if (windowCount >= MAX_PER_MINUTE) {
-            return false;
-        }
-        windowCount++;
-        lastLoggedNanos.remove(key);
-        lastLoggedNanos.put(key, nowNanos);
-        if (lastLoggedNanos.size() > MAX_ENTRIES) {
-            Iterator<Key> oldest = lastLoggedNanos.keySet().iterator();
+        lastLines.remove(key);
+        lastLines.put(key, new LoggedLine(nowNanos));
+        if (lastLines.size() > MAX_KEYS) {
+            Iterator<K> oldest = lastLines.keySet().iterator();
             oldest.next();
             oldest.remove();
         }
+        return OptionalLong.of(last == null ? 0 : last.suppressedSince);
+    }
+
+    private boolean tryAcquireTotal(long nowNanos) {
+        if (windowCount == 0 || nowNanos - windowStartNanos >= intervalNanos) {
+            windowStartNanos = nowNanos;
+            windowCount = 0;
+        }
+        if (windowCount >= MAX_LINES_PER_INTERVAL) {
+            return false;
+        }
+        windowCount++;
         return true;
     }
 }

@@ -1,0 +1,49 @@
+package org.haarbiter.dns.server;
+
+import java.time.Duration;
+import java.util.function.Supplier;
+import org.haarbiter.common.ratelimit.LogThrottle;
+import org.haarbiter.common.time.Ticker;
+import org.slf4j.Logger;
+
+/** Logs the DNS server's warnings: one line per kind in ten seconds, with the number of suppressed lines. Thread-safe. */
+final class DnsWarningLog {
+
+    /** The kinds of mistakes, of other parties and of this server. */
+    enum Kind {
+        MALFORMED,
+        REFUSED_TRANSFER,
+        BAD_SIGNATURE,
+        FAILED_TRANSFER,
+        SEND_FAILURE,
+        OVERLOAD,
+        NOTIFY,
+        DEFECT
+    }
+
+    private final Logger log;
+    private final Ticker ticker;
+    private final LogThrottle<Kind> throttle = new LogThrottle<>(Duration.ofSeconds(10));
+
+    DnsWarningLog(Logger log, Ticker ticker) {
+        this.log = log;
+        this.ticker = ticker;
+    }
+
+    /** Logs the sentence, or only counts it; the sentence is built only if it is logged. */
+    void warn(Kind kind, Supplier<String> message) {
+        throttle.tryAcquire(kind, ticker.nanos())
+                .ifPresent(suppressed -> log.warn("dns server: {}{}", message.get(), suppressedSuffix(suppressed)));
+    }
+
+    /** Logs a defect of this program, with its stack. It is logged as rarely as other warnings, since a packet can trigger it. */
+    void internalError(String context, Throwable error) {
+        throttle.tryAcquire(Kind.DEFECT, ticker.nanos())
+                .ifPresent(suppressed ->
+                        log.error("dns server: {}: a defect{}", context, suppressedSuffix(suppressed), error));
+    }
+
+    private static String suppressedSuffix(long suppressed) {
+        return suppressed == 0 ? "" : " (" + suppressed + " more of this kind since the last line)";
+    }
+}
