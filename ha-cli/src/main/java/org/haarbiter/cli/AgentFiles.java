@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.NameSyntax;
 
 /** The settings of the agents of imported groups, one file each: {@code DIR/GROUP/HOST-PORT/ha-agent.yaml}. */
 final class AgentFiles {
@@ -52,7 +52,7 @@ final class AgentFiles {
     /** The server's address, in a form that is valid as a member's name and as a directory's name. */
     private static String memberName(HostPort server) throws CliException {
         String name = (server.host() + "-" + server.port()).replace(':', '-').replaceFirst("^-+", "");
-        if (!SettingsSection.NAME.matcher(name).matches()) {
+        if (!NameSyntax.NAME.matcher(name).matches()) {
             throw new CliException(
                     ExitCode.USAGE,
                     "--agents: " + server + " can't be a member's name (write this agent's settings by hand, after"

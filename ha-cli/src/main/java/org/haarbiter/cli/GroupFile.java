@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.api.GroupSettings;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
@@ -118,7 +119,7 @@ final class GroupFile {
         PolicyPatch defaults = policy(root.section("defaults"), PolicyPatch.NONE);
         TreeMap<String, GroupSettings> groups = new TreeMap<>();
         for (Map.Entry<String, SettingsSection> entry :
-                root.sectionMap("groups", SettingsSection::groupNameError).entrySet()) {
+                root.sectionMap("groups", NameSyntax::groupNameError).entrySet()) {
             groups.put(entry.getKey(), group(entry.getValue(), defaults));
         }
         root.check(!groups.isEmpty(), "groups", "none", "must be one or more groups, by name");
@@ -193,7 +194,7 @@ final class GroupFile {
         return new TrafficClassSpec(
                 name,
                 "members",
-                section.strings("pin", 1, 64, SettingsSection.NAME, MEMBER).stream()
+                section.strings("pin", 1, 64, NameSyntax.NAME, MEMBER).stream()
                         .sorted()
                         .toList(),
                 lowerCaseName(section.oneOf("fallback", Fallback.NONE)));

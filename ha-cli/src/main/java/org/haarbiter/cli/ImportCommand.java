@@ -13,9 +13,9 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
-import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -159,7 +159,7 @@ final class ImportCommand extends ParentCommand {
                         ExitCode.USAGE,
                         "--profile: '" + profile + "' (must be one of " + String.join(", ", profiles) + ")");
             }
-            if (!SettingsSection.NAME.matcher(site).matches()) {
+            if (!NameSyntax.NAME.matcher(site).matches()) {
                 throw new CliException(
                         ExitCode.USAGE, "--site: '" + site + "' (must be letters, digits, '.', '_' or '-')");
             }

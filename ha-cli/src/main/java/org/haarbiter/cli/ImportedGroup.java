@@ -6,10 +6,10 @@ import java.util.Locale;
 import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.PositionKind;
-import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 
@@ -192,7 +192,7 @@ record ImportedGroup(
     /** The problems that keep the group from being announced to the masters at all. */
     private static List<Problem> blockers(SentinelMasterInfo group, List<SentinelMasterInfo> allGroups) {
         List<Problem> blockers = new ArrayList<>();
-        String nameError = SettingsSection.groupNameError(group.name());
+        String nameError = NameSyntax.groupNameError(group.name());
         if (nameError != null) {
             blockers.add(Problem.critical(
                     ProblemCode.IMPORT_REJECTED,

@@ -52,7 +52,6 @@ import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.master.admin.Authorizer;
-import org.haarbiter.master.admin.CommandTranslator;
 import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
@@ -60,7 +59,8 @@ import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.CommandTable;
+import org.haarbiter.master.core.commands.InvalidCommandException;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.FailoverCooldown;
@@ -457,8 +457,8 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     public CompletableFuture<CommandResult> validate(AdminCommand request) {
         return respond(
                 false,
-                () -> Views.dryRunResult(arbiter.validate(
-                        CommandTranslator.translate(request), System.nanoTime(), System.currentTimeMillis())));
+                () -> Views.dryRunResult(
+                        arbiter.validate(checked(request), System.nanoTime(), System.currentTimeMillis())));
     }
 
     @Override
@@ -533,16 +533,25 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 lastMastersCommand = request;
                 return new CommandResult(true, AdminCommandBinder.action(request), 0, ++index);
             }
-            Command command = CommandTranslator.translate(request);
+            AdminCommand command = checked(request);
             CommandOutcome outcome = arbiter.submitCommand(command, System.nanoTime(), System.currentTimeMillis());
             LogEntry entry = outcome.entry();
             if (entry == null) {
                 return new CommandResult(false, outcome.message(), 0, 0);
             }
             long entryIndex = commit(entry);
-            Group group = state.group(command.group());
+            Group group = state.group(CommandTable.databaseGroup(command));
             return new CommandResult(true, outcome.message(), group == null ? 0 : group.nextEpoch(), entryIndex);
         });
+    }
+
+    private static AdminCommand checked(AdminCommand command) throws AdminException {
+        try {
+            CommandTable.checkArguments(command);
+            return command;
+        } catch (InvalidCommandException e) {
+            throw AdminException.badRequest(e);
+        }
     }
 
     @Override

@@ -1,14 +1,15 @@
 package org.haarbiter.sim;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.position.PositionKind;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
 
 /** Injects faults into the world, and heals them. */
@@ -112,7 +113,7 @@ final class FaultInjector {
     }
 
     private void moveGroup(SimGroup group) {
-        world.command(new Command.ReleaseGroup(group.name, "other", "person", "it moves"));
+        world.command(new AdminCommand.ReleaseGroup(group.name, "other", 0, "person", "it moves"));
         schedule(20, 200, () -> {
             if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
                 world.takeOver(group);
@@ -300,8 +301,8 @@ final class FaultInjector {
             schedule(
                     600,
                     2_500,
-                    () -> world.command(
-                            new Command.Promote(group.name, other.name, acceptLoss, "person", "it is unheard")));
+                    () -> world.command(new AdminCommand.Promote(
+                            group.name, other.name, acceptLoss, 0, "person", "it is unheard")));
         }
     }
 
@@ -336,7 +337,8 @@ final class FaultInjector {
                 schedule(
                         100 * i,
                         100 * i + 100,
-                        () -> world.command(new Command.Promote(group.name, other.name, false, "person", "now")));
+                        () -> world.command(
+                                new AdminCommand.Promote(group.name, other.name, false, 0, "person", "now")));
             }
             schedule(1_100, 2_500, () -> {
                 for (SimServer peer : group.servers) {
@@ -433,7 +435,10 @@ final class FaultInjector {
     private void hangDuringDrain(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound: " + primary.name + " hangs, is drained, is cut off, and goes on");
         hang(primary, random.millis(1_300, 3_500));
-        schedule(0, 60, () -> world.command(new Command.Promote(group.name, other.name, false, "person", "now")));
+        schedule(
+                0,
+                60,
+                () -> world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "person", "now")));
         schedule(61, 160, () -> {
             for (SimMaster master : world.masters) {
                 world.network.cut(primary.name, master.name, false);
@@ -480,7 +485,7 @@ final class FaultInjector {
             schedule(
                     700 * i,
                     700 * i + 600,
-                    () -> world.command(new Command.Promote(group.name, primary.name, false, "person", "now")));
+                    () -> world.command(new AdminCommand.Promote(group.name, primary.name, false, 0, "person", "now")));
         }
     }
 
@@ -507,7 +512,8 @@ final class FaultInjector {
             schedule(
                     100 * i,
                     100 * i + 100,
-                    () -> world.command(new Command.Promote(group.name, other.name, acceptLoss, "person", "now")));
+                    () -> world.command(
+                            new AdminCommand.Promote(group.name, other.name, acceptLoss, 0, "person", "now")));
         }
     }
 
@@ -564,7 +570,8 @@ final class FaultInjector {
                     schedule(
                             1_000,
                             1_500,
-                            () -> world.command(new Command.Promote(group.name, other.name, true, "person", "now")));
+                            () -> world.command(
+                                    new AdminCommand.Promote(group.name, other.name, true, 0, "person", "now")));
                 }
             }
         });
@@ -885,40 +892,45 @@ final class FaultInjector {
         }
         List<Durability> durabilities = List.of(Durability.LOSSLESS, Durability.BOUNDED, Durability.AVAILABLE);
         Durability durability = durabilities.get(random.nextInt(durabilities.size()));
-        world.command(new Command.ChangePolicy(
+        world.command(new AdminCommand.SetPolicy(
                 group.name,
-                durability,
-                2_000L + random.nextInt(3_000),
-                20L,
-                random.percent(50) ? NoSyncReplicaPolicy.WAIT : NoSyncReplicaPolicy.DEGRADE,
-                null,
-                null,
+                new PolicyPatch(
+                        durability.name().toLowerCase(Locale.ROOT),
+                        2_000L + random.nextInt(3_000),
+                        20L,
+                        random.percent(50) ? "wait" : "degrade",
+                        null,
+                        null),
                 "person",
                 "test"));
     }
 
     void sendRandomCommand(SimGroup group, SimServer server) {
         String actor = "person";
-        Command command = switch (random.nextInt(11)) {
+        AdminCommand command = switch (random.nextInt(11)) {
             case 8 -> {
                 Group committed = world.committed(group);
                 yield committed != null && committed.isOutOfService(server.name)
-                        ? new Command.Unfence(group.name, server.name, actor, "test")
-                        : new Command.Fence(group.name, server.name, actor, "test");
+                        ? new AdminCommand.Unfence(group.name, server.name, actor, "test")
+                        : new AdminCommand.Fence(group.name, server.name, 0, actor, "test");
             }
-            case 10 -> new Command.Drill(group.name, random.percent(70), actor, "test");
-            case 9 -> new Command.Rebuild(group.name, server.name, null, actor, "test");
-            case 0, 1, 2, 3 -> new Command.Promote(group.name, server.name, false, actor, "test");
-            case 4 -> new Command.Demote(group.name, server.name, actor, "test");
-            case 5 -> new Command.Failover(group.name, server.name, false, actor, "test");
+            case 10 ->
+                random.percent(70)
+                        ? new AdminCommand.DrillKill(group.name, 0, actor, "test")
+                        : new AdminCommand.Drill(group.name, actor, "test");
+            case 9 -> new AdminCommand.Rebuild(group.name, server.name, null, 0, actor, "test");
+            case 0, 1, 2, 3 -> new AdminCommand.Promote(group.name, server.name, false, 0, actor, "test");
+            case 4 -> new AdminCommand.Demote(group.name, server.name, actor, "test");
+            case 5 -> new AdminCommand.Failover(group.name, server.name, false, 0, actor, "test");
             case 6 ->
-                new Command.Pause(group.name, actor, "test", random.percent(50) ? 0 : 500 + random.nextInt(5_000));
-            default -> new Command.Resume(group.name, actor, "test");
+                new AdminCommand.Pause(
+                        group.name, null, random.percent(50) ? 0 : 500 + random.nextInt(5_000), actor, "test");
+            default -> new AdminCommand.Resume(group.name, null, actor, "test");
         };
         CommandOutcome outcome = world.command(command);
-        if (command instanceof Command.Rebuild && outcome != null && outcome.entry() == null) {
+        if (command instanceof AdminCommand.Rebuild && outcome != null && outcome.entry() == null) {
             // Where its agent is silent it is taken for gone; it comes back when all heals.
-            world.command(new Command.RemoveMember(group.name, server.name, actor, "test"));
+            world.command(new AdminCommand.RemoveMember(group.name, server.name, actor, "test"));
         }
     }
 

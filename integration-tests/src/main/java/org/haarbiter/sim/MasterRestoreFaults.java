@@ -1,8 +1,8 @@
 package org.haarbiter.sim;
 
 import java.util.List;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.EpochStamp;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
@@ -123,20 +123,21 @@ final class MasterRestoreFaults {
     static void runOperator(World world, SimGroup group, boolean waiting) {
         Group committed = world.committed(group);
         if (committed != null && world.dns.epoch(group.name) > committed.epoch()) {
-            world.command(
-                    new Command.RaiseEpoch(group.name, world.dns.epoch(group.name), "person", "after the restore"));
+            world.command(new AdminCommand.RaiseEpoch(
+                    group.name, world.dns.epoch(group.name), "person", "after the restore"));
         }
         if (!waiting && world.explain(group).contains("LOG_OUTDATED holds")) {
             String primary = world.invariants.latestPrimary(group);
-            CommandOutcome outcome =
-                    world.command(new Command.Promote(group.name, primary, false, "person", "it was the primary"));
+            CommandOutcome outcome = world.command(
+                    new AdminCommand.Promote(group.name, primary, false, 0, "person", "it was the primary"));
             if (outcome != null && outcome.entry() == null) {
                 world.count("a-person-had-to-accept-loss");
                 String randomMember = group.servers.get(world.random.nextInt(group.servers.size())).name;
-                world.command(new Command.Promote(
+                world.command(new AdminCommand.Promote(
                         group.name,
                         world.random.percent(70) ? primary : randomMember,
                         true,
+                        0,
                         "person",
                         "it is the newest"));
             }

@@ -2,7 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.List;
 import org.haarbiter.agent.core.Step;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.state.Group;
 
 /**
@@ -103,7 +103,8 @@ final class ProbeFaults {
         schedule(
                 100,
                 300,
-                () -> world.command(new Command.Promote(primary.group.name, replica.name, false, "operator", "test")));
+                () -> world.command(
+                        new AdminCommand.Promote(primary.group.name, replica.name, false, 0, "operator", "test")));
         schedule(900, 1_500, () -> world.network.heal(primary.name, replica.name));
     }
 

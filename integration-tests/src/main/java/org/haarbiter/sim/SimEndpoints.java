@@ -4,7 +4,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.DnsEntries;
@@ -44,6 +45,18 @@ final class SimEndpoints {
         final TreeMap<String, Long> success = new TreeMap<>();
         final TreeMap<String, Long> failure = new TreeMap<>();
     }
+
+    private interface OverrideFactory {
+        AdminCommand create(String group, String endpoint, String actor, String reason);
+    }
+
+    private static final List<OverrideFactory> OVERRIDES = List.of(
+            AdminCommand.DrainEndpoint::new,
+            AdminCommand.UndrainEndpoint::new,
+            AdminCommand.OverrideEndpoint::new,
+            AdminCommand.OverrideEndpointUp::new,
+            AdminCommand.OverrideEndpointDown::new,
+            AdminCommand.ClearEndpointOverride::new);
 
     private final World world;
     private final SeededRandom random;
@@ -90,7 +103,8 @@ final class SimEndpoints {
         world.eventQueue.schedule(random.millis(300, 1_500), () -> {
             EndpointGroup group = committed();
             if (group == null) {
-                world.command(new Command.SetEndpoints(desired(), "person", "new"));
+                world.command(
+                        new AdminCommand.SetEndpoints(GROUP, CommandArguments.toSpec(desired()), "person", "new"));
             } else if (random.percent(world.healed ? 100 : 20)) {
                 override(group);
             }
@@ -104,17 +118,18 @@ final class SimEndpoints {
                 CheckedEndpoint.ManualOverride manual = entry.state().override();
                 if (manual != null) {
                     boolean drained = manual.mode() == CheckedEndpoint.OverrideMode.DRAINED;
-                    override(endpoint, drained ? Command.EndpointAction.UNDRAIN : Command.EndpointAction.CLEAR);
+                    override(
+                            endpoint,
+                            drained ? AdminCommand.UndrainEndpoint::new : AdminCommand.ClearEndpointOverride::new);
                 }
             });
             return;
         }
-        Command.EndpointAction[] actions = Command.EndpointAction.values();
-        override("e" + (1 + random.nextInt(3)), actions[random.nextInt(actions.length)]);
+        override("e" + (1 + random.nextInt(3)), OVERRIDES.get(random.nextInt(OVERRIDES.size())));
     }
 
-    private void override(String endpoint, Command.EndpointAction action) {
-        world.command(new Command.OverrideEndpoint(GROUP, endpoint, action, "person", "work"));
+    private void override(String endpoint, OverrideFactory action) {
+        world.command(action.create(GROUP, endpoint, "person", "work"));
     }
 
     private @Nullable EndpointGroup committed() {

@@ -9,11 +9,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
@@ -631,7 +631,7 @@ final class SimMaster extends SimProcess {
     }
 
     /** Carries out an operator's command. */
-    CommandOutcome command(Command command) {
+    CommandOutcome command(AdminCommand command) {
         CommandOutcome outcome = arbiter.submitCommand(command, clock(), world.timestampMillis());
         LogEntry entry = outcome.entry();
         if (entry != null) {

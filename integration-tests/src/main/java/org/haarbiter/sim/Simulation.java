@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.position.PositionKind;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.DrillPolicy;
@@ -243,7 +243,7 @@ public final class Simulation {
                     }
                 } else if (world.explainJoin(group).startsWith(server.name + " holds ")) {
                     world.count("rebuilt-stranger");
-                    world.command(new Command.Rebuild(group.name, server.name, null, "person", "it may go"));
+                    world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "person", "it may go"));
                 }
                 continue;
             }
@@ -260,7 +260,7 @@ public final class Simulation {
                             // What a primary's commits wait for isn't in its position, and this one alone could
                             // acknowledge it.
                             || world.explainJoin(group).startsWith(server.name + " holds "))) {
-                world.command(new Command.Rebuild(group.name, server.name, null, "person", "it has parted"));
+                world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "person", "it has parted"));
             }
         }
     }
@@ -288,12 +288,12 @@ public final class Simulation {
             for (SimGroup group : world.groups) {
                 Group committed = world.committed(group);
                 if (committed != null && committed.maintenance().pause() != null) {
-                    world.command(new Command.Resume(group.name, "person", "all is well"));
+                    world.command(new AdminCommand.Resume(group.name, null, "person", "all is well"));
                 }
                 for (String member : committed == null
                         ? List.<String>of()
                         : committed.maintenance().overrides().fenced().keySet()) {
-                    world.command(new Command.Unfence(group.name, member, "person", "all is well"));
+                    world.command(new AdminCommand.Unfence(group.name, member, "person", "all is well"));
                 }
                 if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
                     world.takeOver(group);
@@ -312,19 +312,19 @@ public final class Simulation {
                 }
                 if (!waiting && committed == null) {
                     SimServer candidate = likelyPrimary(world, group);
-                    CommandOutcome outcome = world.command(
-                            new Command.Promote(group.name, candidate.name, false, "person", "it was the primary"));
+                    CommandOutcome outcome = world.command(new AdminCommand.Promote(
+                            group.name, candidate.name, false, 0, "person", "it was the primary"));
                     if (outcome != null
                             && outcome.message().contains("--accept-data-loss")
                             && (world.random.percent(30) || world.eventQueue.now() > healedNanos + 2 * GRACE_PERIOD)) {
                         world.count("a-person-had-to-accept-loss");
-                        world.command(
-                                new Command.Promote(group.name, candidate.name, true, "person", "it is the newest"));
+                        world.command(new AdminCommand.Promote(
+                                group.name, candidate.name, true, 0, "person", "it is the newest"));
                     }
                 } else if (!waiting && BLOCKED.matcher(world.explain(group)).find() && world.random.percent(50)) {
                     SimServer other = group.servers.get(world.random.nextInt(group.servers.size()));
                     group.lastPromoteNanos = world.eventQueue.now();
-                    world.command(new Command.Promote(group.name, other.name, false, "person", "another"));
+                    world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "person", "another"));
                 } else if (!waiting && world.explain(group).contains("accept-data-loss")) {
                     world.count("a-person-had-to-accept-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
@@ -340,7 +340,7 @@ public final class Simulation {
                     SimServer target = remedy.find() && world.random.percent(70)
                             ? group.server(remedy.group(1))
                             : group.servers.get(world.random.nextInt(group.servers.size()));
-                    world.command(new Command.Promote(group.name, target.name, true, "person", "no proof"));
+                    world.command(new AdminCommand.Promote(group.name, target.name, true, 0, "person", "no proof"));
                 }
             }
             runOperator(world, healedNanos);

@@ -2,15 +2,15 @@ package org.haarbiter.sim;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.TreeMap;
-import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
-import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.position.PositionKind;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
@@ -143,16 +143,14 @@ final class World {
     /** Takes a released group over. These masters play the other cluster too: they know nothing of the group but its agents' reports. */
     void takeOver(SimGroup group) {
         if (invariants.latestState().registeredGroup(group.name) != null) {
-            command(new Command.TakeOverGroup(group.name, true, "person", "it moves"));
+            command(new AdminCommand.TakeOverGroup(group.name, true, "person", "it moves"));
             return;
         }
-        TreeSet<HostPort> addresses = new TreeSet<>();
-        group.servers.forEach(server -> addresses.add(server.address));
-        command(new Command.RegisterGroup(
-                group.kind.toString(),
-                group.kind,
-                addresses,
-                new Command.ChangePolicy(group.name, null, null, null, null, null, null, "person", "it moves")));
+        List<String> addresses =
+                group.servers.stream().map(server -> server.address.toString()).toList();
+        String kind = group.kind.name().toLowerCase(Locale.ROOT);
+        command(new AdminCommand.RegisterGroup(
+                group.name, new GroupRegistration(group.kind.toString(), kind, addresses), null, "person", "it moves"));
     }
 
     void start() {
@@ -258,7 +256,7 @@ final class World {
     }
 
     @Nullable
-    CommandOutcome command(Command command) {
+    CommandOutcome command(AdminCommand command) {
         SimMaster leader = leader();
         // A command overrides the protection of a log that may be outdated, so operators wait until the members are
         // back.

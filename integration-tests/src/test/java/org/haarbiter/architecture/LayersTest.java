@@ -30,6 +30,7 @@ class LayersTest {
                     "org.jspecify..",
                     "org.pcollections", // sorted maps that share what they have in common
                     "org.haarbiter.common.model..",
+                    "org.haarbiter.common.api", // commands and their arguments, which are plain records
                     "org.haarbiter.agent.engine",
                     "org.haarbiter.agent.core..",
                     "org.haarbiter.master.core..");

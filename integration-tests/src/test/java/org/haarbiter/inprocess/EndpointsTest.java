@@ -11,9 +11,10 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.settings.Timing;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.EndpointCheck;
@@ -42,7 +43,8 @@ class EndpointsTest {
         }
         arbiter = new MemoryArbiter(directory, new Timing(100, 1_500, 3_000, 500, 10, 250, 1_500, 2, 1_000), 3);
         arbiter.startMasters();
-        arbiter.command(new Command.SetEndpoints(initialGroup(), "ann", "the shop's front"));
+        arbiter.command(new AdminCommand.SetEndpoints(
+                "shop", CommandArguments.toSpec(initialGroup()), "ann", "the shop's front"));
     }
 
     @AfterEach
@@ -162,9 +164,9 @@ class EndpointsTest {
         for (String endpoint : List.of("a", "b", "c")) {
             awaitHealth(endpoint, CheckedEndpoint.Health.HEALTHY);
         }
-        arbiter.command(new Command.OverrideEndpoint("shop", "a", Command.EndpointAction.DRAIN, "ann", "new kernel"));
+        arbiter.command(new AdminCommand.DrainEndpoint("shop", "a", "ann", "new kernel"));
         awaitServed(MASTERS, "b", "c");
-        arbiter.command(new Command.OverrideEndpoint("shop", "a", Command.EndpointAction.UNDRAIN, "ann", "done"));
+        arbiter.command(new AdminCommand.UndrainEndpoint("shop", "a", "ann", "done"));
         awaitServed(MASTERS, "a", "b", "c");
     }
 

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.hooks.HookSettings;
 import org.junit.jupiter.api.AfterEach;
@@ -143,6 +143,7 @@ class HooksTest {
     }
 
     private void promote(String member) {
-        arbiter.command(new Command.Promote(MemoryArbiter.GROUP, member, false, "me@here", "rehearsal; echo $(id)"));
+        arbiter.command(
+                new AdminCommand.Promote(MemoryArbiter.GROUP, member, false, 0, "me@here", "rehearsal; echo $(id)"));
     }
 }

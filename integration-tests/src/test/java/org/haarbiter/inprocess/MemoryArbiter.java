@@ -17,6 +17,7 @@ import org.haarbiter.agent.daemon.WatchdogReporter;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.net.FreeEndpoint;
@@ -28,7 +29,6 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.memory.MemoryDns;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.master.admin.ConsoleSettings;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.MassFailureSettings;
@@ -232,11 +232,11 @@ final class MemoryArbiter implements AutoCloseable {
     }
 
     /** What is refused while the group comes to rest, or has no leader, is asked for again, as a person would. */
-    void command(Command command) {
+    void command(AdminCommand command) {
         await("to be accepted: " + command, () -> trySubmit(command));
     }
 
-    private boolean trySubmit(Command command) {
+    private boolean trySubmit(AdminCommand command) {
         return master(awaitLeader())
                         .loop()
                         .submitCommand(command)

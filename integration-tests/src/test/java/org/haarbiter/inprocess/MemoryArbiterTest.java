@@ -6,8 +6,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -95,7 +95,7 @@ class MemoryArbiterTest {
     void manualPromotionRecordsEveryStep() throws Exception {
         arbiter.awaitPrimary();
         List<String> acknowledged = write("a", 20);
-        arbiter.command(new Command.Promote(MemoryArbiter.GROUP, "c", false, "me@here", "rehearsal"));
+        arbiter.command(new AdminCommand.Promote(MemoryArbiter.GROUP, "c", false, 0, "me@here", "rehearsal"));
         assertThat(arbiter.awaitPrimary("a")).isEqualTo("c");
         assertThat(arbiter.server("c").payloads()).containsAll(acknowledged);
         acknowledged.addAll(write("c", 20));
@@ -118,7 +118,7 @@ class MemoryArbiterTest {
     void fencedReplicaIsExcludedUntilUnfenced() throws Exception {
         arbiter.awaitPrimary();
         List<String> acknowledged = write("a", 20);
-        arbiter.command(new Command.Fence(MemoryArbiter.GROUP, "b", "me@here", "its disk is replaced"));
+        arbiter.command(new AdminCommand.Fence(MemoryArbiter.GROUP, "b", 0, "me@here", "its disk is replaced"));
         arbiter.await(
                 "it to count no more", () -> eventKinds(arbiter.awaitLeader()).contains("member-away"));
         acknowledged.addAll(write("a", 20));
@@ -127,7 +127,7 @@ class MemoryArbiterTest {
         String newPrimary = arbiter.awaitPrimary("a");
         assertThat(newPrimary).isNotEqualTo("b");
         assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
-        arbiter.command(new Command.Unfence(MemoryArbiter.GROUP, "b", "me@here", "it has a new disk"));
+        arbiter.command(new AdminCommand.Unfence(MemoryArbiter.GROUP, "b", "me@here", "it has a new disk"));
         arbiter.await("it to follow again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
     }
 

@@ -14,6 +14,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
@@ -259,7 +260,7 @@ public record DnsServerSettings(
                     "regions", regions.toString(), "must be at most " + MAX_REGIONS + ", each once"));
         }
         for (String region : regions) {
-            if (!SettingsSection.NAME.matcher(region).matches()) {
+            if (!NameSyntax.NAME.matcher(region).matches()) {
                 errors.add(
                         new ValidationError("regions", "'" + region + "'", "must be letters, digits, '.', '_' or '-'"));
             }
@@ -327,7 +328,7 @@ public record DnsServerSettings(
                                     "max-connections-per-client", Math.min(100, maxConnections), 1, maxConnections),
                             section.intAt("idle-timeout-millis", 10_000, 100, 600_000)),
                     cookieSecret(section),
-                    section.strings("regions", 0, MAX_REGIONS, SettingsSection.NAME, "a region's name"),
+                    section.strings("regions", 0, MAX_REGIONS, NameSyntax.NAME, "a region's name"),
                     regional ? section.path("regions-file") : null,
                     networks(section, "client-subnet-from", ALL_NETWORKS));
         } catch (InvalidSettingsException e) {
@@ -365,7 +366,7 @@ public record DnsServerSettings(
             secondaries.add(new Secondary(secondary.hostPort("address"), secondary.string("key", "")));
         }
         return new Zone(
-                section.strings("transfer-keys", 0, 64, SettingsSection.NAME, "the name of one of keys"),
+                section.strings("transfer-keys", 0, 64, NameSyntax.NAME, "the name of one of keys"),
                 networks(section, "transfer-networks", List.of()),
                 secondaries);
     }

@@ -14,11 +14,22 @@ public sealed interface AdminCommand {
     /** The reason for the act; never blank. */
     String reason();
 
+    /** The database group or endpoint group that the command names; null if it names none. */
+    default @Nullable String group() {
+        return null;
+    }
+
+    /** The epoch at which the group must be, or the command is rejected; 0 for any. */
+    default long expectedEpoch() {
+        return 0;
+    }
+
     /** The acts that only an admin may ask for. */
     sealed interface AdminOnly extends AdminCommand {}
 
     /**
-     * Make a member the primary.
+     * Make a member the primary: by a switchover if the current primary is healthy, otherwise by a failover. In a group that is not
+     * adopted, it designates the primary.
      *
      * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
      * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
@@ -30,7 +41,7 @@ public sealed interface AdminCommand {
      * Move the primary of a healthy group.
      *
      * @param member the member that takes over; null for the best candidate
-     * @param expectedEpoch refuse the switch unless the group is at this epoch; 0 for any
+     * @param expectedEpoch refuse the switch unless the group is at this epoch; 0 for any. A scheduled switchover ignores it
      * @param scheduledAtMillis the time of the switch; 0 for now
      */
     record Switchover(
@@ -127,17 +138,23 @@ public sealed interface AdminCommand {
     /** End a replica's downtime. */
     record EndDowntime(String group, String member, String actor, String reason) implements AdminCommand {}
 
+    /** A step of the evacuation of a site, or of its failback. */
+    sealed interface SiteScoped extends AdminCommand {
+        /** The site. */
+        SiteSpec site();
+    }
+
     /** Move the primaries of a data centre elsewhere. */
-    record Evacuate(SiteSpec site, String actor, String reason) implements AdminCommand {}
+    record Evacuate(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
     /** Stop an evacuation or a return: move no further group. */
-    record StopEvacuation(SiteSpec site, String actor, String reason) implements AdminCommand {}
+    record StopEvacuation(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
     /** Move the primaries back to an evacuated data centre. */
-    record Failback(SiteSpec site, String actor, String reason) implements AdminCommand {}
+    record Failback(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
     /** End an evacuation, and leave the primaries where they are. */
-    record EndEvacuation(SiteSpec site, String actor, String reason) implements AdminCommand {}
+    record EndEvacuation(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
     /**
      * Read all DNS records back and write what differs.
@@ -149,6 +166,7 @@ public sealed interface AdminCommand {
     /** An act on one endpoint, which is the {@code member} of a group of endpoints. */
     sealed interface EndpointScoped extends AdminCommand {
         /** The group of endpoints. */
+        @Override
         String group();
 
         /** The endpoint. */
@@ -231,13 +249,19 @@ public sealed interface AdminCommand {
         }
     }
 
+    /** A command on one traffic class of a group. */
+    sealed interface TrafficClassScoped extends AdminOnly {
+        /** The traffic class. */
+        TrafficClassSpec trafficClass();
+    }
+
     /** Set a traffic class. */
     record SetTrafficClass(String group, TrafficClassSpec trafficClass, String actor, String reason)
-            implements AdminOnly {}
+            implements TrafficClassScoped {}
 
     /** Remove the traffic class of this name. */
     record RemoveTrafficClass(String group, TrafficClassSpec trafficClass, String actor, String reason)
-            implements AdminOnly {}
+            implements TrafficClassScoped {}
 
     /** Set the DNS records of a name and type. */
     record SetRecords(DnsRecordSpec records, String actor, String reason) implements AdminOnly {}
@@ -265,4 +289,22 @@ public sealed interface AdminCommand {
 
     /** Let this master lead. */
     record TransferLeader(String member, String actor, String reason) implements MasterScoped {}
+
+    /** A step of {@link RepairDns}, which the leader issues itself. The API does not accept these commands. */
+    sealed interface Internal extends AdminCommand {}
+
+    /**
+     * Continue with the same primary above the epoch of the group's DNS records, so that the zone accepts updates again.
+     *
+     * @param dnsEpoch the epoch that the zone holds
+     */
+    record RaiseEpoch(String group, long dnsEpoch, String actor, String reason) implements Internal {}
+
+    /**
+     * Raise the zone's serial number and the epochs of endpoint groups to the wall clock's seconds. That exceeds any log index, and
+     * what an earlier such command set.
+     *
+     * @param dnsEpoch the highest epoch that the zone holds for an endpoint group; 0 if none is known
+     */
+    record RaiseSerial(long dnsEpoch, String actor, String reason) implements Internal {}
 }

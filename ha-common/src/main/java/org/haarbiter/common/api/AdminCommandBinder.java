@@ -59,7 +59,7 @@ public final class AdminCommandBinder {
             Class<? extends AdminCommand> type = subclass.asSubclass(AdminCommand.class);
             if (type.isRecord()) {
                 types.put(action(type), type);
-            } else {
+            } else if (type != AdminCommand.Internal.class) {
                 collect(type, types);
             }
         }

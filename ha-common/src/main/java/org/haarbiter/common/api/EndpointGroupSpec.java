@@ -1,8 +1,11 @@
 package org.haarbiter.common.api;
 
+import io.netty.util.NetUtil;
+import java.net.InetAddress;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of a group of endpoints, as {@code set-endpoints} names them and {@code GET /v1/endpoints/NAME} shows them.
@@ -69,5 +72,12 @@ public record EndpointGroupSpec(
      * @param capacity the load that it can bear, 0 to 1000000000; 0 if none is given
      */
     @AllFieldsRequired
-    public record Endpoint(String address, String site, int weight, int order, long capacity) {}
+    public record Endpoint(String address, String site, int weight, int order, long capacity) {
+        /** Returns the address in the form in which addresses are compared; null if it is not an IP address. Does no DNS lookup. */
+        public @Nullable String canonicalAddress() {
+            InetAddress parsed =
+                    address.indexOf('%') >= 0 ? null : NetUtil.createInetAddressFromIpAddressString(address);
+            return parsed == null ? null : NetUtil.toAddressString(parsed);
+        }
+    }
 }

@@ -15,6 +15,7 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NameSyntax;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.common.ScalarStyle;
 import org.snakeyaml.engine.v2.nodes.MappingNode;
@@ -30,13 +31,6 @@ import org.snakeyaml.engine.v2.nodes.Tag;
  * method takes a fallback, it stands for an absent key and isn't checked. For one thread.
  */
 public final class SettingsSection {
-    /** Group, member and site names: they stand in file names, metrics and DNS records. */
-    public static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
-
-    static final String NAME_EXPECTED = "1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or digit";
-
-    private static final String NO_UNDERSCORE = "must not contain '_': it becomes part of DNS names";
-
     private static final Pattern ANY_TEXT = Pattern.compile("(?s).+");
 
     static final String HOST_PORT_EXPECTED = "HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS]";
@@ -70,15 +64,6 @@ public final class SettingsSection {
                         "given twice (must be given once; it stands in line " + earlier.line + " too)");
             }
         }
-    }
-
-    /** The reason why this isn't a valid group name, as a sentence with the name; null if it is valid. */
-    public static @Nullable String groupNameError(String name) {
-        if (!NAME.matcher(name).matches()) {
-            return "'" + name + "' (must be " + NAME_EXPECTED + ")";
-        }
-        // BIND refuses addresses at names with an underscore.
-        return name.indexOf('_') < 0 ? null : "'" + name + "' (" + NO_UNDERSCORE + ")";
     }
 
     /** True where this section stands in the file, even if empty of known keys. */
@@ -116,19 +101,19 @@ public final class SettingsSection {
 
     /** A group's, member's or site's name; see {@link #NAME}. */
     public String name(String key) {
-        return string(key, NAME, NAME_EXPECTED);
+        return string(key, NameSyntax.NAME, NameSyntax.NAME_EXPECTED);
     }
 
-    /** The name of a group; see {@link #groupNameError}. */
+    /** The name of a group; see {@link NameSyntax#groupNameError}. */
     public String groupName(String key) {
         String name = name(key);
-        check(name.indexOf('_') < 0, key, name, NO_UNDERSCORE);
+        check(name.indexOf('_') < 0, key, name, NameSyntax.NO_UNDERSCORE);
         return name;
     }
 
     /** A name that may be left out. */
     public String name(String key, String fallback) {
-        return string(key, fallback, NAME, NAME_EXPECTED);
+        return string(key, fallback, NameSyntax.NAME, NameSyntax.NAME_EXPECTED);
     }
 
     /** A text that must be given and that no message quotes. */

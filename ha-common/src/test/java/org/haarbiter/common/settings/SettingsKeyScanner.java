@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import org.haarbiter.common.model.NameSyntax;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -97,7 +98,7 @@ public final class SettingsKeyScanner {
             KeySpec before = specs.get(key);
             if (before == null || before.isGeneric()) {
                 String abbreviated = expected.replace(SettingsSection.HOST_PORT_EXPECTED, "HOST:PORT")
-                        .replace(SettingsSection.NAME_EXPECTED, "a name");
+                        .replace(NameSyntax.NAME_EXPECTED, "a name");
                 specs.put(
                         key,
                         new KeySpec(abbreviated, fallback == null && optional.contains(key) ? "none" : text(fallback)));

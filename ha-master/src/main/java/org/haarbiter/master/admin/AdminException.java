@@ -67,6 +67,11 @@ public final class AdminException extends Exception {
         this(kind, message, null, cause);
     }
 
+    /** The exception for malformed input, with the message of the cause. */
+    public static AdminException badRequest(RuntimeException cause) {
+        return new AdminException(Kind.BAD_REQUEST, String.valueOf(cause.getMessage()), cause);
+    }
+
     /** The exception for an unknown name. */
     public static AdminException notFound(String message) {
         return new AdminException(Kind.NOT_FOUND, message);

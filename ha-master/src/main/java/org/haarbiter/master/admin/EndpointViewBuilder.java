@@ -5,16 +5,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import org.haarbiter.common.api.EndpointGroupSpec;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.state.CheckedEndpoint;
-import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointWeights;
 import org.jspecify.annotations.Nullable;
@@ -39,7 +38,8 @@ final class EndpointViewBuilder {
         SortedMap<String, Integer> shares = weights.overallShares(group.loads());
         group.endpoints()
                 .forEach((name, endpoint) -> endpoints.add(endpointView(name, endpoint, shares.getOrDefault(name, 0))));
-        return new EndpointGroupView(group.name(), spec(), endpoints, weights.perMille(), problems());
+        return new EndpointGroupView(
+                group.name(), CommandArguments.toSpec(group), endpoints, weights.perMille(), problems());
     }
 
     private EndpointGroupView.EndpointView endpointView(String name, CheckedEndpoint endpoint, int sharePerMille) {
@@ -68,38 +68,6 @@ final class EndpointViewBuilder {
                 ? new EndpointGroupView.CheckResult(master, "unknown", "")
                 : new EndpointGroupView.CheckResult(
                         master, result.healthy() ? "healthy" : "unhealthy", result.detail());
-    }
-
-    private EndpointGroupSpec spec() {
-        EndpointCheck check = group.check();
-        TreeMap<String, EndpointGroupSpec.Endpoint> endpoints = new TreeMap<>();
-        group.endpoints()
-                .forEach((name, endpoint) -> endpoints.put(
-                        name,
-                        new EndpointGroupSpec.Endpoint(
-                                endpoint.address(),
-                                endpoint.site(),
-                                endpoint.weight(),
-                                endpoint.order(),
-                                endpoint.capacity())));
-        return new EndpointGroupSpec(
-                group.ttlSeconds(),
-                Views.label(group.mode()),
-                group.minHealthy(),
-                new EndpointGroupSpec.Check(
-                        Views.label(check.kind()),
-                        check.port(),
-                        check.path(),
-                        check.host(),
-                        check.expectedStatus(),
-                        check.expectedBody(),
-                        check.verifyCertificate(),
-                        check.intervalMillis(),
-                        check.timeoutMillis(),
-                        check.rise(),
-                        check.fall()),
-                group.loads(),
-                endpoints);
     }
 
     /** The group's problems, worst first. Their subject is the group. */

@@ -6,13 +6,14 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.commands.AddressCommands;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
 import org.haarbiter.master.core.commands.SwitchPlan;
 import org.haarbiter.master.core.observed.EndpointReport;
@@ -365,23 +366,21 @@ public final class Arbiter {
     }
 
     /** Judges a command. An accepted command is to be proposed like a decision. */
-    public CommandOutcome submitCommand(Command command, long nowNanos, long timestampMillis) {
-        if (command instanceof Command.SnapshotCommand
-                && hasPendingDecision(command.group())
-                && CommandValidator.precheck(state, groups(), command) == null) {
-            return CommandOutcome.rejected(
-                    "a decision on group '" + command.group() + "' is being committed; ask again");
+    public CommandOutcome submitCommand(AdminCommand command, long nowNanos, long timestampMillis) {
+        String group = CommandTable.databaseGroup(command);
+        if (hasPendingDecision(group) && CommandValidator.precheck(state, groups(), command, group) == null) {
+            return CommandOutcome.rejected("a decision on group '" + group + "' is being committed; ask again");
         }
         CommandOutcome outcome = validate(command, nowNanos, timestampMillis);
-        if (outcome.entry() != null && !command.group().isEmpty()) {
-            markProposed(trackers.getOrCreate(command.group()), outcome.entry(), nowNanos);
+        if (outcome.entry() != null && !group.isEmpty()) {
+            markProposed(trackers.getOrCreate(group), outcome.entry(), nowNanos);
         }
         return outcome;
     }
 
     /** The answer that a command would get now. Nothing changes. */
-    public CommandOutcome validate(Command command, long nowNanos, long timestampMillis) {
-        if (command instanceof Command.RaiseSerial) {
+    public CommandOutcome validate(AdminCommand command, long nowNanos, long timestampMillis) {
+        if (command instanceof AdminCommand.RaiseSerial) {
             // Secondaries would replace their newer records with those of the outdated log.
             for (GroupTracker tracker : trackers.all()) {
                 if (tracker.isLogUnconfirmed()) {
@@ -391,9 +390,13 @@ public final class Arbiter {
                 }
             }
         }
-        CommandOutcome outcome = CommandValidator.validate(
-                state, groups(), command, () -> snapshot(command.group(), nowNanos, timestampMillis), timestampMillis);
-        CommandOutcome collision = outcome.entry() != null && command instanceof Command.ConfirmAddresses confirm
+        CommandOutcome outcome = CommandTable.validate(
+                state,
+                groups(),
+                command,
+                () -> snapshot(CommandTable.databaseGroup(command), nowNanos, timestampMillis),
+                timestampMillis);
+        CommandOutcome collision = outcome.entry() != null && command instanceof AdminCommand.ConfirmAddresses confirm
                 ? AddressCommands.findCollision(state, confirm, group -> snapshot(group, nowNanos, timestampMillis))
                 : null;
         return collision == null ? outcome : collision;

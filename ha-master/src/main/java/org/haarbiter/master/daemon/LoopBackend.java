@@ -14,7 +14,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
@@ -39,18 +38,18 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
-import org.haarbiter.master.admin.CommandTranslator;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.CommandArguments;
+import org.haarbiter.master.core.commands.CommandTable;
+import org.haarbiter.master.core.commands.InvalidCommandException;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.dns.DnsPublisher;
 import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.master.raft.NotLeaderException;
@@ -500,51 +499,50 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<CommandResult> validate(AdminCommand request) {
-        if (request instanceof AdminCommand.MasterScoped || request instanceof AdminCommand.RepairDns) {
+    public CompletableFuture<CommandResult> validate(AdminCommand command) {
+        if (command instanceof AdminCommand.MasterScoped || command instanceof AdminCommand.RepairDns) {
             return CompletableFuture.failedFuture(new AdminException(
                     AdminException.Kind.BAD_REQUEST,
-                    AdminCommandBinder.action(request)
+                    AdminCommandBinder.action(command)
                             + " has no plan (must be an act on groups, sites, names or endpoints)"));
         }
-        return withDnsCheck(
-                request,
-                command -> runQuery(
+        return withChecks(
+                command,
+                () -> runQuery(
                         false,
                         (arbiter, masterInfo, now, wallMillis) ->
                                 Views.dryRunResult(arbiter.validate(command, now, wallMillis))));
     }
 
     @Override
-    public CompletableFuture<CommandResult> execute(AdminCommand request) {
-        if (request instanceof AdminCommand.MasterScoped || request instanceof AdminCommand.RepairDns) {
+    public CompletableFuture<CommandResult> execute(AdminCommand command) {
+        if (command instanceof AdminCommand.MasterScoped || command instanceof AdminCommand.RepairDns) {
             return isLeader()
-                    ? executeLocally(request)
+                    ? executeLocally(command)
                     : CompletableFuture.failedFuture(notLeader(node.log().leader()));
         }
-        return withDnsCheck(
-                request,
-                command -> node.loop().submitCommand(command).thenApply(validated -> toResult(command, validated)));
+        return withChecks(
+                command, () -> node.loop().submitCommand(command).thenApply(validated -> toResult(command, validated)));
     }
 
     /** Carries out a command that the decision thread doesn't judge: a DNS repair, or a change of masters. */
-    private CompletableFuture<CommandResult> executeLocally(AdminCommand request) {
-        if (request instanceof AdminCommand.RepairDns repair) {
+    private CompletableFuture<CommandResult> executeLocally(AdminCommand command) {
+        if (command instanceof AdminCommand.RepairDns repair) {
             return repairDns(repair);
         }
         HostPort master;
         try {
-            master = HostPort.parse(((AdminCommand.MasterScoped) request).member());
+            master = HostPort.parse(((AdminCommand.MasterScoped) command).member());
         } catch (IllegalArgumentException e) {
             return CompletableFuture.failedFuture(new AdminException(
                     AdminException.Kind.BAD_REQUEST, "member: " + e.getMessage() + ": the master's Raft address", e));
         }
-        if (request instanceof AdminCommand.AddMaster) {
-            return membership.add(request.actor(), request.reason(), master);
+        if (command instanceof AdminCommand.AddMaster) {
+            return membership.add(command.actor(), command.reason(), master);
         }
-        return request instanceof AdminCommand.RemoveMaster
-                ? membership.remove(request.actor(), request.reason(), master)
-                : membership.transferLeadership(request.actor(), request.reason(), master);
+        return command instanceof AdminCommand.RemoveMaster
+                ? membership.remove(command.actor(), command.reason(), master)
+                : membership.transferLeadership(command.actor(), command.reason(), master);
     }
 
     /** Overtakes newer epochs in the zone, one command at a time, and sends the names again. Fails if any command is rejected. */
@@ -552,7 +550,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         String group = repair.group() == null ? "" : repair.group();
         List<String> rejections = new ArrayList<>();
         CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
-        for (Command command : node.dnsEpochRepairCommands(group, repair.actor(), repair.reason())) {
+        for (AdminCommand command : node.dnsEpochRepairCommands(group, repair.actor(), repair.reason())) {
             done = done.thenCompose(previous -> node.loop().submitCommand(command))
                     .thenAccept(validated -> {
                         if (validated.outcome().entry() == null) {
@@ -571,40 +569,38 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return future;
     }
 
-    /** Hands an act's command on, unless the DNS stands against the names in it. */
-    private CompletableFuture<CommandResult> withDnsCheck(
-            AdminCommand request, Function<Command, CompletableFuture<CommandResult>> next) {
-        Command command;
+    /** Passes a command on, unless an argument is malformed or the DNS provider cannot hold the names that it sets. */
+    private CompletableFuture<CommandResult> withChecks(
+            AdminCommand command, Supplier<CompletableFuture<CommandResult>> next) {
         try {
-            command = CommandTranslator.translate(request);
-        } catch (AdminException e) {
-            return CompletableFuture.failedFuture(e);
+            CommandTable.checkArguments(command);
+        } catch (InvalidCommandException e) {
+            return CompletableFuture.failedFuture(AdminException.badRequest(e));
         }
         CompletableFuture<CommandResult> future = new CompletableFuture<>();
         dnsProblem(command)
                 .thenCompose(problem -> problem.isEmpty()
-                        ? next.apply(command)
+                        ? next.get()
                         : CompletableFuture.completedFuture(new CommandResult(false, problem, 0, 0)))
                 .whenComplete((result, failure) -> complete(future, result, failure));
         return future;
     }
 
     /** Why the DNS can't have the names that a command sets; empty if it can. */
-    private CompletableFuture<String> dnsProblem(Command command) {
-        if (command instanceof Command.SetRecords set && !set.records().values().isEmpty()) {
-            return node.recordsProblem(set.records());
+    private CompletableFuture<String> dnsProblem(AdminCommand command) {
+        if (command instanceof AdminCommand.SetRecords set) {
+            return node.recordsProblem(CommandArguments.recordsToSet(set));
         }
-        String dnsName = command instanceof Command.SetTrafficClass set
-                        && !set.trafficClass().equals(TrafficClass.REMOVED)
-                ? set.name()
-                : command instanceof Command.SetEndpoints set ? set.name() : "";
+        String dnsName = command instanceof AdminCommand.SetTrafficClass set
+                ? set.trafficClass().name()
+                : command instanceof AdminCommand.SetEndpoints set ? set.group() : "";
         return CompletableFuture.completedFuture(
                 dnsName.isEmpty() ? "" : Objects.requireNonNullElse(node.nameProblem(dnsName), ""));
     }
 
-    private CommandResult toResult(Command command, MasterLoop.CommandResult validated) {
+    private CommandResult toResult(AdminCommand command, MasterLoop.CommandResult validated) {
         boolean accepted = validated.outcome().entry() != null;
-        Group group = accepted ? node.loop().group(command.group()) : null;
+        Group group = accepted ? node.loop().group(CommandTable.databaseGroup(command)) : null;
         return new CommandResult(
                 accepted, validated.outcome().message(), group == null ? 0 : group.nextEpoch(), validated.index());
     }

@@ -28,6 +28,7 @@ import java.util.function.LongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.MastersView;
@@ -67,7 +68,6 @@ import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.codec.PeerLivenessCodec;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
@@ -524,21 +524,21 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /** The commands that lift the log above what an earlier, lost log has published. An empty group name means all groups. */
-    List<Command> dnsEpochRepairCommands(String group, String actor, String reason) {
+    List<AdminCommand> dnsEpochRepairCommands(String group, String actor, String reason) {
         ClusterState state = loop.state();
-        List<Command> commands = new ArrayList<>();
+        List<AdminCommand> commands = new ArrayList<>();
         SortedMap<String, Long> newerEpochs = publisher == null ? new TreeMap<>() : publisher.newerEpochs(group);
         long endpointsEpoch = 0;
         for (Map.Entry<String, Long> entry : newerEpochs.entrySet()) {
             if (state.group(entry.getKey()) != null) {
-                commands.add(new Command.RaiseEpoch(entry.getKey(), entry.getValue(), actor, reason));
+                commands.add(new AdminCommand.RaiseEpoch(entry.getKey(), entry.getValue(), actor, reason));
             } else if (!state.tombstones().containsKey(entry.getKey())) {
                 endpointsEpoch = Math.max(endpointsEpoch, entry.getValue());
             }
         }
         // A secondary's serial number is not known until it fails to follow, so the embedded server's is always raised.
         if (endpointsEpoch > 0 || (embeddedDns != null && group.isEmpty())) {
-            commands.add(new Command.RaiseSerial(endpointsEpoch, actor, reason));
+            commands.add(new AdminCommand.RaiseSerial(endpointsEpoch, actor, reason));
         }
         return commands;
     }

@@ -8,6 +8,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
@@ -74,7 +75,7 @@ public record EmbeddedDnsSettings(
         TreeMap<String, List<String>> sites = new TreeMap<>();
         SettingsSection regionSites = section.section("region-sites");
         for (String region : server.regions()) {
-            sites.put(region, regionSites.strings(region, 1, 32, SettingsSection.NAME, "the name of a site"));
+            sites.put(region, regionSites.strings(region, 1, 32, NameSyntax.NAME, "the name of a site"));
         }
         if (nameServers.isEmpty()) {
             nameServers.put("ns", List.of("127.0.0.1"));

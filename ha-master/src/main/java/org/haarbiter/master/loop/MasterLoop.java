@@ -20,6 +20,7 @@ import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.Problem;
@@ -27,7 +28,7 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -116,7 +117,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     public record CommandResult(CommandOutcome outcome, long index) {}
 
     /** A command that came while a decision on its group was being committed. */
-    private record DeferredCommand(Command submitCommand, CompletableFuture<CommandResult> future) {}
+    private record DeferredCommand(AdminCommand command, CompletableFuture<CommandResult> future) {}
 
     private final Arbiter arbiter;
     private final HeartbeatResponder<ReplyPath> responder;
@@ -269,9 +270,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      *
      * @return the outcome once it is committed, or the refusal; fails with {@link NotLeaderException} on a follower
      */
-    public CompletableFuture<CommandResult> submitCommand(Command command) {
+    public CompletableFuture<CommandResult> submitCommand(AdminCommand command) {
         return runAsLeader((currentLog, future) -> {
-            if (arbiter.hasPendingDecision(command.group()) && deferred.size() < MAX_DEFERRED_COMMANDS) {
+            if (arbiter.hasPendingDecision(CommandTable.databaseGroup(command))
+                    && deferred.size() < MAX_DEFERRED_COMMANDS) {
                 deferred.add(new DeferredCommand(command, future));
             } else {
                 executeCommand(command, currentLog, future);
@@ -279,7 +281,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         });
     }
 
-    private void executeCommand(Command command, ReplicatedLog currentLog, CompletableFuture<CommandResult> future) {
+    private void executeCommand(
+            AdminCommand command, ReplicatedLog currentLog, CompletableFuture<CommandResult> future) {
         CommandOutcome outcome = arbiter.submitCommand(command, ticker.nanos(), wallClock.getAsLong());
         LogEntry entry = outcome.entry();
         if (entry == null) {
@@ -301,9 +304,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 next.future()
                         .completeExceptionally(new NotLeaderException(
                                 "this master doesn't lead any more", currentLog == null ? null : currentLog.leader()));
-            } else if (next.submitCommand().group().equals(group) && !arbiter.hasPendingDecision(group)) {
+            } else if (CommandTable.databaseGroup(next.command()).equals(group) && !arbiter.hasPendingDecision(group)) {
                 deferred.remove(next);
-                executeCommand(next.submitCommand(), currentLog, next.future());
+                executeCommand(next.command(), currentLog, next.future());
             }
         }
     }

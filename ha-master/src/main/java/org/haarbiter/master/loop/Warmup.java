@@ -5,6 +5,7 @@ import java.io.UncheckedIOException;
 import java.util.Collections;
 import java.util.List;
 import java.util.TreeMap;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Heartbeat;
@@ -18,7 +19,6 @@ import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
@@ -103,7 +103,7 @@ public final class Warmup {
 
     /** The replica c goes ahead to the candidate b, and the primary a is drained. */
     private void switchOver(Arbiter arbiter) {
-        Command command = new Command.Switchover(GROUP, "b", "rehearsal", "rehearsal");
+        AdminCommand command = new AdminCommand.Switchover(GROUP, "b", 0, 0, "rehearsal", "rehearsal");
         commit(arbiter, arbiter.submitCommand(command, nowNanos, 0).entry());
         for (int probe = 0; probe < 3; probe++) {
             transactions++;

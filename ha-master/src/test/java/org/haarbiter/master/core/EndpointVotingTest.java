@@ -7,8 +7,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.master.core.commands.Command;
-import org.haarbiter.master.core.commands.Command.EndpointAction;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.DnsRecordSpec;
+import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.FailoverCooldown;
@@ -26,7 +27,6 @@ import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Policy;
-import org.haarbiter.master.core.state.StaticRecords;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -56,7 +56,8 @@ class EndpointVotingTest {
     @BeforeEach
     void setUp() {
         arbiter.onLeaderStarted(1, nowNanos());
-        commit(submit(new Command.SetEndpoints(threeEndpoints().desired("web"), "ann", "new")));
+        commit(submit(new AdminCommand.SetEndpoints(
+                "web", CommandArguments.toSpec(threeEndpoints().desired("web")), "ann", "new")));
     }
 
     private static EndpointGroupFixture threeEndpoints() {
@@ -67,7 +68,7 @@ class EndpointVotingTest {
         return nowMillis * 1_000_000;
     }
 
-    private CommandOutcome submit(Command command) {
+    private CommandOutcome submit(AdminCommand command) {
         return arbiter.submitCommand(command, nowNanos(), nowMillis);
     }
 
@@ -126,7 +127,7 @@ class EndpointVotingTest {
 
     @Test
     void removedGroupIsDroppedOnceItsNameLeavesDns() {
-        commit(submit(new Command.RemoveEndpoints("web", "ann", "old")));
+        commit(submit(new AdminCommand.RemoveEndpoints("web", "ann", "old")));
         long removalIndex = index;
         assertThat(arbiter.state().removedEndpoints()).containsExactly(Map.entry("web", removalIndex));
         arbiter.onDnsVerified("web", removalIndex, new TreeSet<>(), nowNanos());
@@ -210,7 +211,8 @@ class EndpointVotingTest {
     void votesOnPreviousGroupVersionAreIgnored() {
         markAllHealthy();
         long before = webGroup().setIndex();
-        commit(submit(new Command.SetEndpoints(threeEndpoints().minHealthy(2).desired("web"), "ann", "more")));
+        commit(submit(new AdminCommand.SetEndpoints(
+                "web", CommandArguments.toSpec(threeEndpoints().minHealthy(2).desired("web")), "ann", "more")));
         report("m1", before, List.of("a"), List.of("a", "b", "c"));
         report("m2", before, List.of("a"), List.of("a", "b", "c"));
         assertThat(evaluate()).isNull();
@@ -222,7 +224,8 @@ class EndpointVotingTest {
         report("m1", "a", "b");
         report("m2", "a", "b");
         LogEntry staleEntry = Objects.requireNonNull(evaluate());
-        commit(submit(new Command.SetEndpoints(threeEndpoints().minHealthy(2).desired("web"), "ann", "more")));
+        commit(submit(new AdminCommand.SetEndpoints(
+                "web", CommandArguments.toSpec(threeEndpoints().minHealthy(2).desired("web")), "ann", "more")));
         ClusterState before = arbiter.state();
         assertThat(staleEntry.applyTo(before, ++index)).isSameAs(before);
     }
@@ -284,7 +287,7 @@ class EndpointVotingTest {
     @Test
     void fleetPauseSuspendsEvaluation() {
         markAllHealthy();
-        commit(submit(new Command.Pause("", "ann", "work on the network", 5_000)));
+        commit(submit(new AdminCommand.Pause(null, null, 5_000, "ann", "work on the network")));
         report("m1", "a", "b");
         report("m2", "a", "b");
         assertThat(evaluate()).isNull();
@@ -301,36 +304,44 @@ class EndpointVotingTest {
 
     // By hand
 
-    private CommandOutcome override(String endpoint, EndpointAction action) {
-        return submit(new Command.OverrideEndpoint("web", endpoint, action, "ann", "work"));
+    private interface OverrideFactory {
+        AdminCommand create(String group, String endpoint, String actor, String reason);
+    }
+
+    private CommandOutcome override(String endpoint, OverrideFactory action) {
+        return submit(action.create("web", endpoint, "ann", "work"));
     }
 
     @Test
     void operatorDrainsHoldsAndReleasesEndpoints() {
         markAllHealthy();
-        CommandOutcome outcome = override("a", EndpointAction.DRAIN);
+        CommandOutcome outcome = override("a", AdminCommand.DrainEndpoint::new);
         assertThat(outcome.message()).isEqualTo("a is drained; 'web' leads to b, c");
         commit(outcome);
-        commit(override("b", EndpointAction.FORCE_DOWN));
-        assertThat(override("c", EndpointAction.DRAIN).entry()).isNull();
-        assertThat(override("a", EndpointAction.FREEZE).message()).isEqualTo("a is drained (undrain it first)");
-        assertThat(override("a", EndpointAction.CLEAR).message()).isEqualTo("a isn't held, it is drained");
-        assertThat(override("b", EndpointAction.UNDRAIN).message()).isEqualTo("b isn't drained, it is held out");
-        assertThat(override("c", EndpointAction.CLEAR).message()).isEqualTo("c isn't held");
-        commit(override("a", EndpointAction.UNDRAIN));
-        commit(override("c", EndpointAction.FREEZE));
+        commit(override("b", AdminCommand.OverrideEndpointDown::new));
+        assertThat(override("c", AdminCommand.DrainEndpoint::new).entry()).isNull();
+        assertThat(override("a", AdminCommand.OverrideEndpoint::new).message())
+                .isEqualTo("a is drained (undrain it first)");
+        assertThat(override("a", AdminCommand.ClearEndpointOverride::new).message())
+                .isEqualTo("a isn't held, it is drained");
+        assertThat(override("b", AdminCommand.UndrainEndpoint::new).message())
+                .isEqualTo("b isn't drained, it is held out");
+        assertThat(override("c", AdminCommand.ClearEndpointOverride::new).message())
+                .isEqualTo("c isn't held");
+        commit(override("a", AdminCommand.UndrainEndpoint::new));
+        commit(override("c", AdminCommand.OverrideEndpoint::new));
         assertThat(Objects.requireNonNull(webGroup().endpoints().get("c"))
                         .state()
                         .override())
                 .isEqualTo(new CheckedEndpoint.ManualOverride(
                         CheckedEndpoint.OverrideMode.HELD_IN, "ann", "work", nowMillis));
-        commit(override("b", EndpointAction.CLEAR));
+        commit(override("b", AdminCommand.ClearEndpointOverride::new));
         assertThat(webGroup().served()).containsExactly("a", "b", "c");
-        assertThat(override("d", EndpointAction.DRAIN).message()).startsWith("no endpoint 'd' in 'web'");
-        assertThat(submit(new Command.OverrideEndpoint("mail", "a", EndpointAction.DRAIN, "ann", "work"))
+        assertThat(override("d", AdminCommand.DrainEndpoint::new).message()).startsWith("no endpoint 'd' in 'web'");
+        assertThat(submit(new AdminCommand.DrainEndpoint("mail", "a", "ann", "work"))
                         .message())
                 .isEqualTo("no group of endpoints 'mail' (known: web)");
-        assertThat(submit(new Command.OverrideEndpoint("web", "a", EndpointAction.DRAIN, "ann", " "))
+        assertThat(submit(new AdminCommand.DrainEndpoint("web", "a", "ann", " "))
                         .message())
                 .isEqualTo("a reason is needed (--reason)");
     }
@@ -338,9 +349,11 @@ class EndpointVotingTest {
     @Test
     void staleDrainDoesNotRemoveLastEndpoint() {
         markAllHealthy();
-        commit(override("a", EndpointAction.DRAIN));
-        LogEntry b = Objects.requireNonNull(override("b", EndpointAction.DRAIN).entry());
-        LogEntry c = Objects.requireNonNull(override("c", EndpointAction.DRAIN).entry());
+        commit(override("a", AdminCommand.DrainEndpoint::new));
+        LogEntry b = Objects.requireNonNull(
+                override("b", AdminCommand.DrainEndpoint::new).entry());
+        LogEntry c = Objects.requireNonNull(
+                override("c", AdminCommand.DrainEndpoint::new).entry());
         commit(b);
         commit(c);
         assertThat(webGroup().served()).containsExactly("c");
@@ -350,25 +363,27 @@ class EndpointVotingTest {
 
     @Test
     void rejectsConflictingDnsNames() {
-        assertThat(submit(new Command.SetRecords(
-                                new StaticRecords("web", "A", "", 60, List.of("10.0.0.9")), "ann", "new"))
+        assertThat(submit(new AdminCommand.SetRecords(
+                                new DnsRecordSpec("web", "A", "", 60, List.of("10.0.0.9")), "ann", "new"))
                         .message())
                 .contains("'web' is that of a group of endpoints");
-        assertThat(submit(new Command.SetRecords(
-                                new StaticRecords("web", "TXT", "", 60, List.of("\"hi\"")), "ann", "new"))
+        assertThat(submit(new AdminCommand.SetRecords(
+                                new DnsRecordSpec("web", "TXT", "", 60, List.of("\"hi\"")), "ann", "new"))
                         .message())
                 .contains("'web' is that of a group of endpoints");
-        commit(submit(
-                new Command.SetRecords(new StaticRecords("mail", "A", "", 60, List.of("10.0.0.9")), "ann", "new")));
-        assertThat(submit(new Command.SetEndpoints(threeEndpoints().desired("mail"), "ann", "new"))
+        commit(submit(new AdminCommand.SetRecords(
+                new DnsRecordSpec("mail", "A", "", 60, List.of("10.0.0.9")), "ann", "new")));
+        assertThat(submit(new AdminCommand.SetEndpoints(
+                                "mail", CommandArguments.toSpec(threeEndpoints().desired("mail")), "ann", "new"))
                         .message())
                 .isEqualTo("'mail' has A records that were set by hand (first: hactl dns remove mail A --reason ...)");
-        assertThat(submit(new Command.SetEndpoints(threeEndpoints().desired("web"), "ann", "again"))
+        assertThat(submit(new AdminCommand.SetEndpoints(
+                                "web", CommandArguments.toSpec(threeEndpoints().desired("web")), "ann", "again"))
                         .message())
                 .isEqualTo("the group of endpoints 'web' is that already");
-        commit(submit(new Command.RemoveEndpoints("web", "ann", "old")));
+        commit(submit(new AdminCommand.RemoveEndpoints("web", "ann", "old")));
         assertThat(arbiter.state().endpoints()).isEmpty();
-        assertThat(submit(new Command.RemoveEndpoints("web", "ann", "old")).message())
+        assertThat(submit(new AdminCommand.RemoveEndpoints("web", "ann", "old")).message())
                 .isEqualTo("no group of endpoints 'web' (there is none)");
     }
 }

@@ -13,10 +13,11 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.master.codec.StateCodec;
-import org.haarbiter.master.core.commands.Command;
+import org.haarbiter.master.core.commands.DnsCommands;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.FleetEntries;
@@ -96,8 +97,8 @@ class DisasterRecoveryTest {
     void restoreKeepsPreviousLogAndIsAuditedAboveOldIndexes() throws Exception {
         Files.writeString(Files.createDirectories(data.resolve("log")).resolve("previous"), "");
         // The lost masters ran 'hactl dns repair' after the backup.
-        long repairedSerial = Objects.requireNonNull(new Command.RaiseSerial(0, "bob", "repair")
-                        .validate(ClusterState.empty(), System.currentTimeMillis() - 60_000)
+        long repairedSerial = Objects.requireNonNull(DnsCommands.raiseSerial(
+                                new AdminCommand.RaiseSerial(0, "bob", "repair"), System.currentTimeMillis() - 60_000)
                         .entry())
                 .applyTo(ClusterState.empty(), 8)
                 .dnsIndex();

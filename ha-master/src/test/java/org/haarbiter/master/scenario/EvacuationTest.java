@@ -6,8 +6,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Evacuation;
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.Test;
 class EvacuationTest extends TenGroupFixture {
     private int maxConcurrent;
 
-    private String submit(Command command) {
+    private String submit(AdminCommand command) {
         CommandOutcome outcome = arbiter.submitCommand(command, nanos(), nowMillis);
         if (outcome.entry() != null) {
             apply(outcome.entry());
@@ -33,7 +34,7 @@ class EvacuationTest extends TenGroupFixture {
     }
 
     private String evacuate(Evacuation.Action action, int parallelism) {
-        return submit(new Command.Evacuate("north", action, parallelism, "ann", "work on the power"));
+        return submit(MasterScenario.evacuationCommand(new SiteSpec("north", parallelism), action));
     }
 
     /** Lets time pass; the groups that began a planned switch, in the order in which they did. */
@@ -141,16 +142,18 @@ class EvacuationTest extends TenGroupFixture {
                 .killServer();
         advance(5_000);
         assertThat(groupsInNorth()).as("there is no other").containsExactly("g9");
-        assertThat(submit(new Command.Switchover("g0", "a", "ann", "test")))
+        assertThat(submit(new AdminCommand.Switchover("g0", "a", 0, 0, "ann", "test")))
                 .contains("a is in site north, which is evacuated");
         evacuate(Evacuation.Action.END, 0);
-        assertThat(submit(new Command.Switchover("g0", "a", "ann", "test"))).contains("begins");
+        assertThat(submit(new AdminCommand.Switchover("g0", "a", 0, 0, "ann", "test")))
+                .contains("begins");
     }
 
     @Test
     void pausedSiteDoesNotFailOver() {
-        assertThat(submit(new Command.PauseSite("east", "ann", "test", 0))).contains("(known: north, south)");
-        submit(new Command.PauseSite("north", "ann", "work on the power", 60_000));
+        assertThat(submit(new AdminCommand.Pause(null, new SiteSpec("east", 0), 0, "ann", "test")))
+                .contains("(known: north, south)");
+        submit(new AdminCommand.Pause(null, new SiteSpec("north", 0), 60_000, "ann", "work on the power"));
         for (String group : List.of("g0", "g9")) {
             agent(new org.haarbiter.master.core.observed.PeerLivenessReport.MemberName(group, "a"))
                     .killServer();

@@ -12,17 +12,22 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import org.haarbiter.common.api.AddressChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.api.TrafficClassSpec;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.scenario.ScenarioFile;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.admin.AdminBackend;
@@ -32,7 +37,6 @@ import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
-import org.haarbiter.master.core.commands.Command;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
@@ -54,14 +58,12 @@ import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Member;
-import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
-import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.dns.GroupRecordPlanner;
 import org.jspecify.annotations.Nullable;
 
@@ -195,36 +197,49 @@ final class MasterScenario {
             case "schedule" ->
                 submit(
                         requireLeader(line),
-                        new Command.Schedule(
+                        new AdminCommand.Switchover(
                                 GROUP,
                                 line.arguments().size() > 1 ? line.argument(1, "member") : null,
+                                0,
                                 wallMillis() + line.number(line.argument(0, "time"), "in how many ms"),
                                 "ann",
                                 "work on the rack"));
             case "confirm" -> submit(requireLeader(line), confirmCommand(line));
-            case "unschedule" -> submit(requireLeader(line), new Command.Unschedule(GROUP, "ann", "another night"));
+            case "unschedule" ->
+                submit(requireLeader(line), new AdminCommand.CancelSwitchover(GROUP, "ann", "another night"));
             case "fence" ->
                 submit(
                         requireLeader(line),
-                        new Command.Fence(GROUP, line.argument(0, "member"), "ann", "its disk is replaced"));
+                        new AdminCommand.Fence(GROUP, line.argument(0, "member"), 0, "ann", "its disk is replaced"));
             case "unfence" ->
                 submit(
                         requireLeader(line),
-                        new Command.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
+                        new AdminCommand.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
             case "drills" -> {
                 line.requireAtMost(1);
                 DrillPolicy drills =
                         line.oneOf(DrillPolicy.class, line.argument(0, "what is allowed"), "what is allowed");
                 submit(
                         requireLeader(line),
-                        new Command.ChangePolicy(
-                                GROUP, null, null, null, null, null, drills, "ann", "it is to be proved"));
+                        new AdminCommand.SetPolicy(
+                                GROUP,
+                                new PolicyPatch(
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        drills.name().toLowerCase(Locale.ROOT)),
+                                "ann",
+                                "it is to be proved"));
             }
             case "drill" -> {
                 line.requireAtMost(1);
                 submit(
                         requireLeader(line),
-                        new Command.Drill(GROUP, line.arguments().equals(List.of("kill")), "ann", "every month"));
+                        line.arguments().equals(List.of("kill"))
+                                ? new AdminCommand.DrillKill(GROUP, 0, "ann", "every month")
+                                : new AdminCommand.Drill(GROUP, "ann", "every month"));
             }
             case "class" -> submit(requireLeader(line), trafficClassCommand(line));
             case "hook" -> finishHook(line);
@@ -233,7 +248,8 @@ final class MasterScenario {
                 line.requireAtMost(1);
                 submit(
                         requireLeader(line),
-                        new Command.StartDowntime(GROUP, line.argument(0, "member"), 60_000, "ann", "another disk"));
+                        new AdminCommand.StartDowntime(
+                                GROUP, line.argument(0, "member"), 60_000, "ann", "another disk"));
             }
             case "why" -> printExplanation(line);
             case "show" -> printGroup(line);
@@ -246,7 +262,7 @@ final class MasterScenario {
             case "repair" ->
                 submit(
                         requireLeader(line),
-                        new Command.RaiseEpoch(
+                        new AdminCommand.RaiseEpoch(
                                 GROUP,
                                 line.number(line.argument(0, "epoch"), "the epoch in the DNS"),
                                 "ann",
@@ -574,101 +590,111 @@ final class MasterScenario {
                     "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
                             + " forget, release, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
         }
-        Command command = switch (line.verb()) {
-            case "promote" -> new Command.Promote(group, args.get(0), acceptDataLoss, "ann", reason);
-            case "rebuild" -> new Command.Rebuild(group, args.get(0), null, "ann", reason);
-            case "remove" -> new Command.RemoveMember(group, args.get(0), "ann", reason);
-            case "switchover" -> new Command.Switchover(group, args.isEmpty() ? null : args.get(0), "ann", reason);
+        AdminCommand command = switch (line.verb()) {
+            case "promote" -> new AdminCommand.Promote(group, args.get(0), acceptDataLoss, 0, "ann", reason);
+            case "rebuild" -> new AdminCommand.Rebuild(group, args.get(0), null, 0, "ann", reason);
+            case "remove" -> new AdminCommand.RemoveMember(group, args.get(0), "ann", reason);
+            case "switchover" ->
+                new AdminCommand.Switchover(group, args.isEmpty() ? null : args.get(0), 0, 0, "ann", reason);
             case "failover" ->
-                new Command.Failover(group, args.isEmpty() ? null : args.get(0), acceptDataLoss, "ann", reason);
-            case "demote" -> new Command.Demote(group, args.get(0), "ann", reason);
+                new AdminCommand.Failover(group, args.isEmpty() ? null : args.get(0), acceptDataLoss, 0, "ann", reason);
+            case "demote" -> new AdminCommand.Demote(group, args.get(0), "ann", reason);
             case "policy" ->
-                new Command.ChangePolicy(
+                new AdminCommand.SetPolicy(
                         group,
-                        line.oneOf(Durability.class, args.get(0), "durability"),
-                        null,
-                        null,
-                        null,
-                        null,
-                        null,
+                        new PolicyPatch(
+                                line.oneOf(Durability.class, args.get(0), "durability")
+                                        .name()
+                                        .toLowerCase(Locale.ROOT),
+                                null,
+                                null,
+                                null,
+                                null,
+                                null),
                         "ann",
                         reason);
-            case "pause" -> new Command.Pause(group, "ann", reason, durationMillis);
-            case "forget" -> new Command.DeleteGroup(group, "ann", reason);
-            case "release" -> new Command.ReleaseGroup(group, "east", "ann", reason);
-            case "take-over" -> new Command.TakeOverGroup(group, false, "ann", reason);
-            case "ack" -> new Command.Acknowledge(group, "ann", reason);
-            default -> new Command.Resume(group, "ann", reason);
+            case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
+            case "forget" -> new AdminCommand.DeleteGroup(group, "ann", reason);
+            case "release" -> new AdminCommand.ReleaseGroup(group, "east", 0, "ann", reason);
+            case "take-over" -> new AdminCommand.TakeOverGroup(group, false, "ann", reason);
+            case "ack" -> new AdminCommand.Ack(group, "ann", reason);
+            default -> new AdminCommand.Resume(group.isEmpty() ? null : group, null, "ann", reason);
         };
         submit(currentLeader, command);
     }
 
     /** The confirmation of new hosts, each given as MEMBER=HOST. */
-    private Command confirmCommand(ScenarioLine line) {
-        TreeMap<String, MemberEntries.Move> moves = new TreeMap<>();
+    private AdminCommand confirmCommand(ScenarioLine line) {
+        List<AddressChange> changes = new ArrayList<>();
         for (String token : line.arguments()) {
             String[] parts = line.pair(token);
             HostPort from =
                     Objects.requireNonNull(state.group(GROUP)).member(parts[0]).address();
-            moves.put(parts[0], new MemberEntries.Move(from, ScenarioAgent.address(parts[1])));
+            changes.add(new AddressChange(
+                    parts[0],
+                    "",
+                    from.toString(),
+                    ScenarioAgent.address(parts[1]).toString()));
         }
-        return new Command.ConfirmAddresses(GROUP, moves, "ann", "new network");
+        return new AdminCommand.ConfirmAddresses(GROUP, changes, "ann", "new network");
     }
 
     /** MySQL servers at the addresses of these members; the last word may be a durability. */
-    private static Command registerCommand(ScenarioLine line) {
-        TreeSet<HostPort> members = new TreeSet<>();
-        Durability durability = null;
+    private static AdminCommand registerCommand(ScenarioLine line) {
+        List<String> members = new ArrayList<>();
+        String durability = null;
         for (String token : line.arguments()) {
             if (token.startsWith("durability=")) {
-                durability = line.oneOf(Durability.class, line.pair(token)[1], "durability");
+                durability = line.pair(token)[1];
             } else {
-                members.add(ScenarioAgent.address(token));
+                members.add(ScenarioAgent.address(token).toString());
             }
         }
-        return new Command.RegisterGroup(
-                "mysql",
-                PositionKind.MYSQL_GTID,
-                members,
-                new Command.ChangePolicy(GROUP, durability, null, null, null, null, null, "ann", "moving over"));
+        return new AdminCommand.RegisterGroup(
+                GROUP,
+                new GroupRegistration("mysql", "mysql_gtid", members),
+                new PolicyPatch(durability, null, null, null, null, null),
+                "ann",
+                "moving over");
     }
 
-    /** NAME, and pause, resume, evacuate, stop, return or end. */
-    private static Command siteCommand(ScenarioLine line) {
+    /** NAME, and pause, resume, or an {@link Evacuation.Action}. */
+    private static AdminCommand siteCommand(ScenarioLine line) {
         line.requireAtMost(2);
-        String site = line.argument(0, "site");
+        SiteSpec site = new SiteSpec(line.argument(0, "site"), 4);
         String action = line.argument(1, "act");
         return switch (action) {
-            case "pause" -> new Command.PauseSite(site, "ann", "work on the power", 0);
-            case "resume" -> new Command.ResumeSite(site, "ann", "the power is back");
-            default ->
-                new Command.Evacuate(
-                        site, line.oneOf(Evacuation.Action.class, action, "act"), 4, "ann", "work on the power");
+            case "pause" -> new AdminCommand.Pause(null, site, 0, "ann", "work on the power");
+            case "resume" -> new AdminCommand.Resume(null, site, "ann", "the power is back");
+            default -> evacuationCommand(site, line.oneOf(Evacuation.Action.class, action, "act"));
+        };
+    }
+
+    static AdminCommand evacuationCommand(SiteSpec site, Evacuation.Action action) {
+        String reason = "work on the power";
+        return switch (action) {
+            case EVACUATE -> new AdminCommand.Evacuate(site, "ann", reason);
+            case STOP -> new AdminCommand.StopEvacuation(site, "ann", reason);
+            case RETURN -> new AdminCommand.Failback(site, "ann", reason);
+            case END -> new AdminCommand.EndEvacuation(site, "ann", reason);
         };
     }
 
     /** NAME, and removed, primary, replicas, or MEMBER[,MEMBER] fallback=WORD. */
-    private static Command trafficClassCommand(ScenarioLine line) {
+    private static AdminCommand trafficClassCommand(ScenarioLine line) {
         line.requireAtMost(3);
+        String name = line.argument(0, "name");
         String rule = line.argument(1, "rule");
-        TrafficClass trafficClass = switch (rule) {
-            case "removed" -> TrafficClass.REMOVED;
-            case "primary", "replicas" ->
-                new TrafficClass(
-                        line.oneOf(TrafficClass.Target.class, rule, "rule"),
-                        new TreeSet<>(),
-                        TrafficClass.Fallback.NONE);
-            default ->
-                new TrafficClass(
-                        TrafficClass.Target.MEMBERS,
-                        new TreeSet<>(List.of(rule.split(","))),
-                        line.oneOf(
-                                TrafficClass.Fallback.class, line.pair(line.argument(2, "fallback"))[1], "fallback"));
-        };
-        return new Command.SetTrafficClass(GROUP, line.argument(0, "name"), trafficClass, "ann", "the sale");
+        TrafficClassSpec spec = List.of("removed", "primary", "replicas").contains(rule)
+                ? new TrafficClassSpec(name, rule, List.of(), "")
+                : new TrafficClassSpec(
+                        name, "members", List.of(rule.split(",")), line.pair(line.argument(2, "fallback"))[1]);
+        return rule.equals("removed")
+                ? new AdminCommand.RemoveTrafficClass(GROUP, spec, "ann", "the sale")
+                : new AdminCommand.SetTrafficClass(GROUP, spec, "ann", "the sale");
     }
 
-    private void submit(Arbiter currentLeader, Command command) {
+    private void submit(Arbiter currentLeader, AdminCommand command) {
         CommandOutcome outcome = currentLeader.submitCommand(command, nanos(), wallMillis());
         LogEntry entry = outcome.entry();
         print((entry == null ? "refused: " : "accepted: ") + outcome.message());

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.commands;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.function.Function;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -20,9 +21,10 @@ public final class AddressCommands {
     private AddressCommands() {}
 
     /** Accepts only addresses that are still as the operator saw them, and that leave each member of the group with its own. */
-    static CommandOutcome confirm(GroupSnapshot snapshot, Group group, Command.ConfirmAddresses command) {
+    static CommandOutcome confirm(GroupSnapshot snapshot, Group group, AdminCommand.ConfirmAddresses command) {
+        SortedMap<String, Move> moves = CommandArguments.moves(command);
         SortedMap<String, HostPort> unconfirmed = snapshot.unconfirmedAddresses();
-        for (Map.Entry<String, Move> entry : command.moves().entrySet()) {
+        for (Map.Entry<String, Move> entry : moves.entrySet()) {
             String name = entry.getKey();
             Move move = entry.getValue();
             Member member = group.members().get(name);
@@ -42,18 +44,18 @@ public final class AddressCommands {
                                         + lastReport.report().address() + ", and no move to " + move.to());
             }
             for (Member other : group.members().values()) {
-                if (!other.name().equals(name) && addressAfter(command, other).equals(move.to())) {
+                if (!other.name().equals(name) && addressAfter(moves, other).equals(move.to())) {
                     return addressTaken(name, move, group, other);
                 }
             }
         }
         AddressesConfirmed entry = new AddressesConfirmed(
-                group.name(), command.moves(), command.actor(), command.reason(), snapshot.timestampMillis());
+                group.name(), moves, command.actor(), command.reason(), snapshot.timestampMillis());
         return CommandOutcome.accepted(entry, "new address in group '" + group.name() + "': " + entry.describe());
     }
 
-    private static HostPort addressAfter(Command.ConfirmAddresses command, Member member) {
-        Move move = command.moves().get(member.name());
+    private static HostPort addressAfter(SortedMap<String, Move> moves, Member member) {
+        Move move = moves.get(member.name());
         return move == null ? member.address() : move.to();
     }
 
@@ -65,13 +67,14 @@ public final class AddressCommands {
      * @return null if there is no collision
      */
     public static @Nullable CommandOutcome findCollision(
-            ClusterState state, Command.ConfirmAddresses command, Function<String, GroupSnapshot> snapshots) {
+            ClusterState state, AdminCommand.ConfirmAddresses command, Function<String, GroupSnapshot> snapshots) {
+        SortedMap<String, Move> moves = CommandArguments.moves(command);
         for (Group group : state.groups().values()) {
             if (group.name().equals(command.group())) {
                 continue;
             }
             for (Member other : group.members().values()) {
-                for (Map.Entry<String, Move> entry : command.moves().entrySet()) {
+                for (Map.Entry<String, Move> entry : moves.entrySet()) {
                     if (other.address().equals(entry.getValue().to())
                             && !snapshots
                                     .apply(group.name())

@@ -2,18 +2,18 @@ package org.haarbiter.master.core.commands;
 
 import java.util.List;
 import java.util.Objects;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.function.Supplier;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.DefaultPolicies;
-import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.DrillPolicy;
 import org.haarbiter.master.core.state.Durability;
@@ -25,111 +25,71 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.RegisteredGroup;
-import org.haarbiter.master.core.state.StaticRecords;
-import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
-/** Judges operators' commands. A refusal says what is wrong and changes nothing. */
+/** Validates what all commands have in common, and the commands on a group as a whole. Stateless. */
 public final class CommandValidator {
     private CommandValidator() {}
 
-    /**
-     * Judges a command.
-     *
-     * @param groups all known groups, adopted or not
-     * @param snapshot of the command's group
-     */
-    public static CommandOutcome validate(
-            ClusterState state,
-            SortedSet<String> groups,
-            Command command,
-            Supplier<GroupSnapshot> snapshot,
-            long timestampMillis) {
-        CommandOutcome rejection = precheck(state, groups, command);
-        if (rejection != null) {
-            return rejection;
-        }
-        return command instanceof Command.StateCommand stateCommand
-                ? stateCommand.validate(state, timestampMillis)
-                : ((Command.SnapshotCommand) command).validate(snapshot.get());
-    }
-
-    /** Refuses a command that is wrong without a closer look; null if the command itself must judge. */
-    public static @Nullable CommandOutcome precheck(ClusterState state, SortedSet<String> groups, Command command) {
+    /** Returns a rejection if the reason, the group or a DNS name is unacceptable; otherwise null. The group may be empty. */
+    public static @Nullable CommandOutcome precheck(
+            ClusterState state, SortedSet<String> groups, AdminCommand command, String group) {
         if (command.reason().isBlank()) {
             return CommandOutcome.rejected("a reason is needed (--reason)");
         }
-        String group = command.group();
-        boolean allowsUnknownGroup = command instanceof Command.RegisterGroup
-                || command instanceof Command.ReserveGroup
-                || (command instanceof Command.DeleteGroup && state.isOwnedElsewhere(group));
+        boolean allowsUnknownGroup = command instanceof AdminCommand.RegisterGroup
+                || command instanceof AdminCommand.ReserveGroup
+                || (command instanceof AdminCommand.DeleteGroup && state.isOwnedElsewhere(group));
         if (!group.isEmpty() && !groups.contains(group) && !allowsUnknownGroup) {
             return CommandOutcome.rejected("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
         }
         String conflict = null;
-        if (command instanceof Command.SetTrafficClass setClass) {
-            conflict = DnsNameConflicts.forTrafficClass(state, setClass.name(), group);
-            conflict = conflict == null ? DnsNameConflicts.withEndpointGroup(state, setClass.name()) : conflict;
-        } else if (command instanceof Command.RegisterGroup || command instanceof Command.ReserveGroup) {
+        if (command instanceof AdminCommand.TrafficClassScoped scoped) {
+            String name = scoped.trafficClass().name();
+            conflict = DnsNameConflicts.forTrafficClass(state, name, group);
+            conflict = conflict == null ? DnsNameConflicts.withEndpointGroup(state, name) : conflict;
+        } else if (command instanceof AdminCommand.RegisterGroup || command instanceof AdminCommand.ReserveGroup) {
             conflict = DnsNameConflicts.forGroup(state, group);
         }
         return conflict == null ? null : CommandOutcome.rejected(conflict);
     }
 
-    static CommandOutcome setRecords(ClusterState state, Command.SetRecords command, long timestampMillis) {
-        SortedMap<String, StaticRecords> existing = state.records();
-        StaticRecords records = command.records();
-        String problem = records.conflictWith(existing);
-        if (problem == null && !records.values().isEmpty()) {
-            problem = DnsNameConflicts.withEndpointGroup(state, records.name());
-        }
-        return problem != null
-                ? CommandOutcome.rejected(problem)
-                : CommandOutcome.accepted(
-                        new DnsEntries.RecordsSet(records, command.actor(), command.reason(), timestampMillis),
-                        records.values().isEmpty()
-                                ? "removed: "
-                                        + Objects.requireNonNull(existing.get(records.key()))
-                                                .describe()
-                                : "set: " + records.describe());
+    static CommandOutcome rejectNotAdopted(GroupSnapshot snapshot) {
+        return CommandOutcome.rejected("group '" + snapshot.name() + "' isn't adopted");
     }
 
-    static CommandOutcome raiseEpoch(GroupSnapshot snapshot, Group group, Command.RaiseEpoch command) {
-        if (command.dnsEpoch() <= group.epoch() || command.dnsEpoch() > EpochReports.MAX_EPOCH) {
-            return CommandOutcome.rejected("the DNS holds epoch " + command.dnsEpoch() + " of group '" + group.name()
-                    + "' (must be " + (group.epoch() + 1) + " to " + EpochReports.MAX_EPOCH + " to be overtaken)");
+    /** Returns a rejection if the group is not adopted or its log is outdated; otherwise null. */
+    static @Nullable CommandOutcome rejectUnlessManaged(GroupSnapshot snapshot) {
+        if (snapshot.group() == null) {
+            return rejectNotAdopted(snapshot);
         }
-        if (!(group.phase() instanceof Phase.Steady)) {
-            return SwitchoverInitiator.rejectInProgress(group);
-        }
-        return SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
-                ? CommandOutcome.accepted(
-                        new DnsEntries.EpochRaised(
-                                group.name(),
-                                group.epoch(),
-                                command.dnsEpoch(),
-                                command.actor(),
-                                command.reason(),
-                                snapshot.timestampMillis()),
-                        "group '" + group.name() + "' continues at epoch " + (command.dnsEpoch() + 1))
-                : CommandOutcome.rejected("the newer DNS records of group '" + group.name() + "' are kept, because "
-                        + group.primary() + " is not a healthy primary (hactl why " + group.name() + ")");
-    }
-
-    private static @Nullable String notAdopted(GroupSnapshot snapshot, Command command) {
-        return snapshot.group() == null && !command.group().isEmpty()
-                ? "group '" + command.group() + "' isn't adopted"
+        return LogRecovery.isOutdated(snapshot)
+                ? CommandOutcome.rejected("the agents of group '" + snapshot.name()
+                        + "' know decisions that the masters' log lacks (hactl why " + snapshot.name() + ")")
                 : null;
     }
 
-    static CommandOutcome pause(GroupSnapshot snapshot, Command.Pause command) {
-        String notAdopted = notAdopted(snapshot, command);
-        String problem = notAdopted == null ? Pause.problem(command.durationMillis()) : notAdopted;
+    static CommandOutcome note(GroupSnapshot snapshot, Group group, AdminCommand.Note command) {
+        long epoch = command.epoch() == 0 ? group.epoch() : command.epoch();
+        return epoch < 1 || epoch > group.epoch()
+                ? CommandOutcome.rejected(
+                        "group '" + group.name() + "' has no switch " + epoch + " (must be 1 to " + group.epoch() + ")")
+                : CommandOutcome.accepted(
+                        new FleetEntries.NoteAdded(
+                                group.name(), epoch, command.actor(), command.reason(), snapshot.timestampMillis()),
+                        "noted at switch " + epoch + " of group '" + group.name() + "'");
+    }
+
+    static CommandOutcome pause(GroupSnapshot snapshot, AdminCommand.Pause command) {
+        if (snapshot.group() == null && !snapshot.name().isEmpty()) {
+            return rejectNotAdopted(snapshot);
+        }
+        String problem = Pause.problem(command.durationMillis());
         return problem != null
                 ? CommandOutcome.rejected(problem)
                 : CommandOutcome.accepted(
                         new FleetEntries.Paused(
-                                command.group(),
+                                snapshot.name(),
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis(),
@@ -140,7 +100,7 @@ public final class CommandValidator {
                                         : " for " + command.durationMillis() / 1_000 + " s"));
     }
 
-    static CommandOutcome acknowledge(GroupSnapshot snapshot, Group group, Command command) {
+    static CommandOutcome acknowledge(GroupSnapshot snapshot, Group group, AdminCommand command) {
         int failovers = group.history().consecutiveFailovers().count();
         return failovers == 0
                 ? CommandOutcome.rejected("group '" + group.name() + "' has no failover that isn't acknowledged")
@@ -150,10 +110,9 @@ public final class CommandValidator {
                         "the failovers of group '" + group.name() + "' are acknowledged (" + failovers + " in a row)");
     }
 
-    static CommandOutcome resume(GroupSnapshot snapshot, Command.Resume command) {
-        String notAdopted = notAdopted(snapshot, command);
-        if (notAdopted != null) {
-            return CommandOutcome.rejected(notAdopted);
+    static CommandOutcome resume(GroupSnapshot snapshot, AdminCommand.Resume command) {
+        if (snapshot.group() == null && !snapshot.name().isEmpty()) {
+            return rejectNotAdopted(snapshot);
         }
         Group group = snapshot.group();
         Pause existing = group == null
@@ -164,16 +123,16 @@ public final class CommandValidator {
                 ? CommandOutcome.rejected(subject + " isn't paused")
                 : CommandOutcome.accepted(
                         new FleetEntries.Resumed(
-                                command.group(), command.actor(), command.reason(), snapshot.timestampMillis()),
+                                snapshot.name(), command.actor(), command.reason(), snapshot.timestampMillis()),
                         "resumed");
     }
 
-    static CommandOutcome changePolicy(GroupSnapshot snapshot, Group group, Command.ChangePolicy command) {
+    static CommandOutcome changePolicy(GroupSnapshot snapshot, Group group, AdminCommand.SetPolicy command) {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
         Policy before = group.policy();
-        PolicyResult result = applyPolicyChange(snapshot, group.positionKind(), before, command);
+        PolicyResult result = applyPolicyChange(snapshot, group.positionKind(), before, command.policy());
         Policy after = result.policy();
         if (after == null) {
             return CommandOutcome.rejected(result.problem());
@@ -197,13 +156,14 @@ public final class CommandValidator {
     private record PolicyResult(@Nullable Policy policy, String problem) {}
 
     private static PolicyResult applyPolicyChange(
-            GroupSnapshot snapshot, PositionKind kind, Policy before, Command.ChangePolicy command) {
-        Durability durability = command.durability() == null ? before.durability() : command.durability();
-        long maxLagMillis = command.maxLagMillis() == null ? before.maxLagMillis() : command.maxLagMillis();
+            GroupSnapshot snapshot, PositionKind kind, Policy before, PolicyPatch patch) {
+        CommandArguments.PolicyModes modes = CommandArguments.policyModes(patch);
+        Durability durability = modes.durability() == null ? before.durability() : modes.durability();
+        long maxLagMillis = patch.maxLagMillis() == null ? before.maxLagMillis() : patch.maxLagMillis();
         long maxLagTransactions =
-                command.maxLagTransactions() == null ? before.maxLagTransactions() : command.maxLagTransactions();
-        long priority = command.priority() == null ? before.priority() : command.priority();
-        DrillPolicy drills = command.drills() == null ? before.drills() : command.drills();
+                patch.maxLagTransactions() == null ? before.maxLagTransactions() : patch.maxLagTransactions();
+        long priority = patch.priority() == null ? before.priority() : patch.priority();
+        DrillPolicy drills = modes.drills() == null ? before.drills() : modes.drills();
         String problem = Policy.problem(durability, maxLagMillis, maxLagTransactions, priority);
         if (problem == null && drills == DrillPolicy.KILL && kind.streamed()) {
             problem = "drills kill isn't for clusters, which outlive the loss of a node (must be none or switchover)";
@@ -221,50 +181,14 @@ public final class CommandValidator {
                         durability,
                         maxLagMillis,
                         maxLagTransactions,
-                        command.onNoSyncReplica() == null ? before.onNoSyncReplica() : command.onNoSyncReplica(),
+                        modes.onNoSyncReplica() == null ? before.onNoSyncReplica() : modes.onNoSyncReplica(),
                         (int) priority,
                         drills),
                 "");
     }
 
-    static CommandOutcome setTrafficClass(GroupSnapshot snapshot, Group group, Command.SetTrafficClass command) {
-        TrafficClass before = group.dns().classes().get(command.name());
-        TrafficClass after = command.trafficClass();
-        String previousText = before == null || before.equals(TrafficClass.REMOVED) ? "" : before.describe();
-        if (after.equals(TrafficClass.REMOVED) && previousText.isEmpty()) {
-            return CommandOutcome.rejected("group '" + group.name() + "' has no traffic class '" + command.name()
-                    + "' (hactl group show " + group.name() + " lists them)");
-        }
-        if (after.equals(before)) {
-            return CommandOutcome.rejected("traffic class '" + command.name() + "' of group '" + group.name() + "': "
-                    + after.describe() + " already");
-        }
-        for (String pin : after.pinnedMembers()) {
-            if (!group.members().containsKey(pin)) {
-                return SwitchoverInitiator.rejectUnknownMember(group, pin);
-            }
-        }
-        if (before == null && group.dns().classes().size() >= TrafficClass.MAX_PER_GROUP) {
-            return CommandOutcome.rejected("group '" + group.name() + "' has "
-                    + group.dns().classes().size()
-                    + " traffic classes, those included whose names are still to go from the DNS (at most "
-                    + TrafficClass.MAX_PER_GROUP + ")");
-        }
-        return CommandOutcome.accepted(
-                new DnsEntries.TrafficClassSet(
-                        group.name(),
-                        command.name(),
-                        after,
-                        command.actor(),
-                        command.reason(),
-                        snapshot.timestampMillis()),
-                "traffic class '" + command.name() + "' of group '" + group.name() + "': "
-                        + (after.equals(TrafficClass.REMOVED) ? "removed" : after.describe())
-                        + (previousText.isEmpty() ? "" : " (before: " + previousText + ")"));
-    }
-
-    static CommandOutcome register(GroupSnapshot snapshot, Command.RegisterGroup command) {
-        String name = command.group();
+    static CommandOutcome register(GroupSnapshot snapshot, AdminCommand.RegisterGroup command) {
+        String name = snapshot.name();
         Group group = snapshot.group();
         if (group != null) {
             return CommandOutcome.rejected("group '" + name + "' is adopted already, with primary " + group.primary()
@@ -272,32 +196,34 @@ public final class CommandValidator {
                     + group.primaryMember().address() + "; what it promises can be changed: hactl group edit " + name
                     + " --reason ...)");
         }
+        PositionKind kind = CommandArguments.positionKind(command.registration());
+        SortedSet<HostPort> members = CommandArguments.memberAddresses(command.registration());
         PolicyResult result = applyPolicyChange(
                 snapshot,
-                command.positionKind(),
-                snapshot.timeouts().policies().of(command.positionKind()),
-                command.policy());
+                kind,
+                snapshot.timeouts().policies().of(kind),
+                Objects.requireNonNullElse(command.policy(), PolicyPatch.NONE));
         Policy policy = result.policy();
         return policy == null
                 ? CommandOutcome.rejected(result.problem())
                 : CommandOutcome.accepted(
                         new MemberEntries.GroupRegistered(new RegisteredGroup(
                                 name,
-                                command.engine(),
-                                command.positionKind(),
+                                command.registration().engine(),
+                                kind,
                                 policy,
-                                command.members(),
+                                members,
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis())),
-                        "group '" + name + "' is adopted, " + policy.describe(command.positionKind())
+                        "group '" + name + "' is adopted, " + policy.describe(kind)
                                 + ", once the agents of "
-                                + RegisteredGroup.describe(command.members()) + " report"
+                                + RegisteredGroup.describe(members) + " report"
                                 + (snapshot.fleet().registered() == null ? "" : " (expected otherwise before)"));
     }
 
-    static CommandOutcome delete(GroupSnapshot snapshot, Command command) {
-        String name = command.group();
+    static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {
+        String name = snapshot.name();
         Group group = snapshot.group();
         if (group != null) {
             TreeSet<String> members = new TreeSet<>(group.members().keySet());

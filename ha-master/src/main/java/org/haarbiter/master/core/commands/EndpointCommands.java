@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.commands;
 
 import java.util.Objects;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
@@ -13,6 +14,22 @@ import org.jspecify.annotations.Nullable;
 final class EndpointCommands {
     private EndpointCommands() {}
 
+    /** The orders that can be given for an endpoint. */
+    enum Action {
+        /** No clients are sent to the endpoint. */
+        DRAIN,
+        /** Ends the drain. */
+        UNDRAIN,
+        /** The endpoint stays in or out, as it is now. */
+        FREEZE,
+        /** The endpoint is in, and stays in. */
+        FORCE_UP,
+        /** The endpoint is out, and stays out. */
+        FORCE_DOWN,
+        /** Ends any of the three holds. */
+        CLEAR
+    }
+
     private static CommandOutcome unknownGroup(ClusterState state, String name) {
         return CommandOutcome.rejected("no group of endpoints '" + name + "'"
                 + (state.endpoints().isEmpty()
@@ -20,58 +37,58 @@ final class EndpointCommands {
                         : " (known: " + String.join(", ", state.endpoints().keySet()) + ")"));
     }
 
-    static CommandOutcome remove(ClusterState state, Command.RemoveEndpoints command, long timestampMillis) {
-        EndpointGroup existing = state.endpoints().get(command.name());
+    static CommandOutcome remove(ClusterState state, AdminCommand.RemoveEndpoints command, long timestampMillis) {
+        EndpointGroup existing = state.endpoints().get(command.group());
         return existing == null
-                ? unknownGroup(state, command.name())
+                ? unknownGroup(state, command.group())
                 : CommandOutcome.accepted(
                         new DnsEntries.EndpointGroupRemoved(
-                                command.name(), command.actor(), command.reason(), timestampMillis),
+                                command.group(), command.actor(), command.reason(), timestampMillis),
                         "removed: " + existing.describe());
     }
 
-    static CommandOutcome set(ClusterState state, Command.SetEndpoints command, long timestampMillis) {
-        EndpointGroup before = state.endpoints().get(command.name());
-        String problem = before == null ? DnsNameConflicts.forEndpointGroup(state, command.name()) : null;
+    static CommandOutcome set(ClusterState state, AdminCommand.SetEndpoints command, long timestampMillis) {
+        EndpointGroup desired = CommandArguments.endpointGroup(command);
+        EndpointGroup before = state.endpoints().get(command.group());
+        String problem = before == null ? DnsNameConflicts.forEndpointGroup(state, command.group()) : null;
         int otherCount = state.endpoints().values().stream()
-                .filter(group -> !group.name().equals(command.name()))
+                .filter(group -> !group.name().equals(command.group()))
                 .mapToInt(group -> group.endpoints().size())
                 .sum();
-        int total = otherCount + command.desired().endpoints().size();
+        int total = otherCount + desired.endpoints().size();
         if (problem == null && total > EndpointGroup.MAX_TOTAL_ENDPOINTS) {
             problem = "endpoints: " + total + " with those of other groups (must be at most "
                     + EndpointGroup.MAX_TOTAL_ENDPOINTS + " in all)";
         }
-        EndpointGroup after =
-                command.desired().mergedWith(before, before == null ? 0 : before.setIndex(), timestampMillis);
+        EndpointGroup after = desired.mergedWith(before, before == null ? 0 : before.setIndex(), timestampMillis);
         if (problem == null) {
             problem = after.problem();
         }
         if (problem == null && after.equals(before)) {
-            problem = "the group of endpoints '" + command.name() + "' is that already";
+            problem = "the group of endpoints '" + command.group() + "' is that already";
         }
         return problem != null
                 ? CommandOutcome.rejected(problem)
                 : CommandOutcome.accepted(
-                        new DnsEntries.EndpointGroupSet(
-                                command.desired(), command.actor(), command.reason(), timestampMillis),
+                        new DnsEntries.EndpointGroupSet(desired, command.actor(), command.reason(), timestampMillis),
                         "set: " + after.describe());
     }
 
-    static CommandOutcome override(ClusterState state, Command.OverrideEndpoint command, long timestampMillis) {
-        EndpointGroup group = state.endpoints().get(command.name());
+    static CommandOutcome override(
+            ClusterState state, AdminCommand.EndpointScoped command, Action action, long timestampMillis) {
+        EndpointGroup group = state.endpoints().get(command.group());
         if (group == null) {
-            return unknownGroup(state, command.name());
+            return unknownGroup(state, command.group());
         }
-        String endpoint = command.endpoint();
+        String endpoint = command.member();
         CheckedEndpoint existing = group.endpoints().get(endpoint);
         if (existing == null) {
             return CommandOutcome.rejected(Objects.requireNonNull(group.overrideProblem(endpoint, null)));
         }
         CheckedEndpoint.ManualOverride before = existing.state().override();
-        CheckedEndpoint.OverrideMode desired = desiredMode(command.action(), existing);
+        CheckedEndpoint.OverrideMode desired = desiredMode(action, existing);
         CheckedEndpoint.OverrideMode current = before == null ? null : before.mode();
-        String rejection = rejection(command.action(), desired, current, endpoint);
+        String rejection = rejection(action, desired, current, endpoint);
         if (rejection != null) {
             return CommandOutcome.rejected(rejection);
         }
@@ -98,8 +115,7 @@ final class EndpointCommands {
                                 : ""));
     }
 
-    private static CheckedEndpoint.@Nullable OverrideMode desiredMode(
-            Command.EndpointAction action, CheckedEndpoint existing) {
+    private static CheckedEndpoint.@Nullable OverrideMode desiredMode(Action action, CheckedEndpoint existing) {
         return switch (action) {
             case DRAIN -> CheckedEndpoint.OverrideMode.DRAINED;
             case FREEZE ->
@@ -113,7 +129,7 @@ final class EndpointCommands {
     }
 
     private static @Nullable String rejection(
-            Command.EndpointAction action,
+            Action action,
             CheckedEndpoint.@Nullable OverrideMode desired,
             CheckedEndpoint.@Nullable OverrideMode current,
             String endpoint) {

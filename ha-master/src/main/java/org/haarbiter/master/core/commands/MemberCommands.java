@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -35,7 +36,7 @@ final class MemberCommands {
      * Judges the removal of a member. A follower may have acknowledged writes that no other replica has yet, but the primary has them.
      * So once only the other replicas are attached, a member that holds the primary's position of that moment lacks nothing.
      */
-    static CommandOutcome removeMember(GroupSnapshot snapshot, Group group, Command.RemoveMember command) {
+    static CommandOutcome removeMember(GroupSnapshot snapshot, Group group, AdminCommand.RemoveMember command) {
         String name = command.member();
         Member member = group.members().get(name);
         if (member == null) {
@@ -91,7 +92,7 @@ final class MemberCommands {
                         + (otherReplicas > 0 ? "" : "; nobody follows " + group.primary() + " now"));
     }
 
-    static CommandOutcome fence(GroupSnapshot snapshot, Group group, Command.Fence command) {
+    static CommandOutcome fence(GroupSnapshot snapshot, Group group, AdminCommand.Fence command) {
         String name = command.member();
         Member member = group.members().get(name);
         if (member == null) {
@@ -154,7 +155,7 @@ final class MemberCommands {
                                 : "; nobody else could take over now if " + group.primary() + " failed"));
     }
 
-    static CommandOutcome unfence(GroupSnapshot snapshot, Group group, Command.Unfence command) {
+    static CommandOutcome unfence(GroupSnapshot snapshot, Group group, AdminCommand.Unfence command) {
         if (!group.members().containsKey(command.member())) {
             return SwitchoverInitiator.rejectUnknownMember(group, command.member());
         }
@@ -172,7 +173,7 @@ final class MemberCommands {
                         + " says what keeps it away)");
     }
 
-    static CommandOutcome startDowntime(GroupSnapshot snapshot, Group group, Command.StartDowntime command) {
+    static CommandOutcome startDowntime(GroupSnapshot snapshot, Group group, AdminCommand.StartDowntime command) {
         String member = command.member();
         if (!group.members().containsKey(member)) {
             return SwitchoverInitiator.rejectUnknownMember(group, member);
@@ -202,7 +203,7 @@ final class MemberCommands {
                         + (hasOtherCandidate ? "" : "; meanwhile nobody could take over from " + group.primary()));
     }
 
-    static CommandOutcome endDowntime(GroupSnapshot snapshot, Group group, Command.EndDowntime command) {
+    static CommandOutcome endDowntime(GroupSnapshot snapshot, Group group, AdminCommand.EndDowntime command) {
         return group.maintenance().downtimes().containsKey(command.member())
                 ? CommandOutcome.accepted(
                         new FleetEntries.DowntimeEnded(
@@ -221,7 +222,7 @@ final class MemberCommands {
                                                 group.maintenance().downtimes().keySet()) + " is)"));
     }
 
-    static CommandOutcome rebuild(GroupSnapshot snapshot, Group group, Command.Rebuild command) {
+    static CommandOutcome rebuild(GroupSnapshot snapshot, Group group, AdminCommand.Rebuild command) {
         ReceivedReport lastReport = snapshot.reportOf(command.member());
         Member newMember = group.members().containsKey(command.member()) ? null : newMember(snapshot, lastReport);
         Member member = group.members().getOrDefault(command.member(), newMember);

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.commands;
 
 import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdoptionRule;
@@ -19,20 +20,20 @@ import org.jspecify.annotations.Nullable;
 final class MoveCommands {
     private MoveCommands() {}
 
-    static CommandOutcome reserve(GroupSnapshot snapshot, Command.ReserveGroup command) {
+    static CommandOutcome reserve(GroupSnapshot snapshot, AdminCommand.ReserveGroup command) {
         if (snapshot.group() != null) {
             return CommandOutcome.rejected("group '" + snapshot.name() + "' is adopted here, with primary "
                     + snapshot.adopted().primary());
         }
         return ownerChanged(
                 snapshot,
-                command.fromCluster(),
+                command.from(),
                 command.epoch(),
                 command,
-                "is left to cluster " + command.fromCluster() + " until it is taken over");
+                "is left to cluster " + command.from() + " until it is taken over");
     }
 
-    static CommandOutcome release(GroupSnapshot snapshot, Group group, Command.ReleaseGroup command) {
+    static CommandOutcome release(GroupSnapshot snapshot, Group group, AdminCommand.ReleaseGroup command) {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
@@ -45,8 +46,7 @@ final class MoveCommands {
             return CommandOutcome.rejected("group '" + group.name() + "' has " + override
                     + ", which wouldn't move with it (end that first: hactl group show " + group.name() + ")");
         }
-        return ownerChanged(
-                snapshot, command.toCluster(), group.epoch(), command, "is released to cluster " + command.toCluster());
+        return ownerChanged(snapshot, command.to(), group.epoch(), command, "is released to cluster " + command.to());
     }
 
     /** An operator's order that the other cluster wouldn't know of; null if there is none. */
@@ -63,7 +63,7 @@ final class MoveCommands {
         return maintenance.overrides().switchover() != null ? "a scheduled switch" : null;
     }
 
-    static CommandOutcome takeOver(GroupSnapshot snapshot, Command.TakeOverGroup command) {
+    static CommandOutcome takeOver(GroupSnapshot snapshot, AdminCommand.TakeOverGroup command) {
         if (snapshot.fleet().ownerCluster().isEmpty() || snapshot.fleet().registered() == null) {
             return CommandOutcome.rejected(
                     "group '" + snapshot.name() + "' isn't reserved for a move to these masters");
@@ -80,7 +80,7 @@ final class MoveCommands {
     }
 
     /** Calls a move to these masters off. Without one, ends the other cluster's claim, once the agents report here no more. */
-    static CommandOutcome delete(GroupSnapshot snapshot, Command command) {
+    static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {
         if (snapshot.fleet().registered() != null) {
             return CommandOutcome.accepted(
                     new MemberEntries.GroupDeleted(
@@ -114,7 +114,7 @@ final class MoveCommands {
     }
 
     private static CommandOutcome ownerChanged(
-            GroupSnapshot snapshot, String cluster, long epoch, Command command, String description) {
+            GroupSnapshot snapshot, String cluster, long epoch, AdminCommand command, String description) {
         return CommandOutcome.accepted(
                 new MemberEntries.OwnerChanged(
                         snapshot.name(),

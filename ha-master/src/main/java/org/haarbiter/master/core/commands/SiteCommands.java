@@ -1,6 +1,8 @@
 package org.haarbiter.master.core.commands;
 
+import java.util.Objects;
 import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Evacuation;
@@ -15,16 +17,17 @@ public final class SiteCommands {
     private SiteCommands() {}
 
     /** The refusal for an unknown data centre; null if the data centre exists. */
-    private static @Nullable CommandOutcome rejectUnknownSite(ClusterState state, Command.SiteCommand command) {
+    private static @Nullable CommandOutcome rejectUnknownSite(ClusterState state, String site) {
         TreeSet<String> sites = sites(state);
-        return sites.contains(command.site()) || !state.site(command.site()).equals(SiteState.DEFAULT)
+        return sites.contains(site) || !state.site(site).equals(SiteState.DEFAULT)
                 ? null
-                : CommandOutcome.rejected("no member of any group is in a site '" + command.site() + "' (known: "
+                : CommandOutcome.rejected("no member of any group is in a site '" + site + "' (known: "
                         + (sites.isEmpty() ? "none" : String.join(", ", sites)) + ")");
     }
 
-    static CommandOutcome pause(ClusterState state, Command.PauseSite command, long timestampMillis) {
-        CommandOutcome rejection = rejectUnknownSite(state, command);
+    static CommandOutcome pause(ClusterState state, AdminCommand.Pause command, long timestampMillis) {
+        String site = Objects.requireNonNull(command.site()).name();
+        CommandOutcome rejection = rejectUnknownSite(state, site);
         if (rejection != null) {
             return rejection;
         }
@@ -33,48 +36,42 @@ public final class SiteCommands {
                 ? CommandOutcome.rejected(problem)
                 : CommandOutcome.accepted(
                         new FleetEntries.SitePaused(
-                                command.site(),
-                                command.actor(),
-                                command.reason(),
-                                timestampMillis,
-                                command.durationMillis()),
-                        "the groups whose primary is in site " + command.site() + " are paused"
+                                site, command.actor(), command.reason(), timestampMillis, command.durationMillis()),
+                        "the groups whose primary is in site " + site + " are paused"
                                 + (command.durationMillis() == 0
                                         ? ""
                                         : " for " + command.durationMillis() / 1_000 + " s"));
     }
 
-    static CommandOutcome resume(ClusterState state, Command.ResumeSite command, long timestampMillis) {
-        CommandOutcome rejection = rejectUnknownSite(state, command);
+    static CommandOutcome resume(ClusterState state, AdminCommand.Resume command, long timestampMillis) {
+        String site = Objects.requireNonNull(command.site()).name();
+        CommandOutcome rejection = rejectUnknownSite(state, site);
         if (rejection != null) {
             return rejection;
         }
-        return state.site(command.site()).pause() == null
-                ? CommandOutcome.rejected("site " + command.site() + " isn't paused")
+        return state.site(site).pause() == null
+                ? CommandOutcome.rejected("site " + site + " isn't paused")
                 : CommandOutcome.accepted(
-                        new FleetEntries.SiteResumed(
-                                command.site(), command.actor(), command.reason(), timestampMillis),
+                        new FleetEntries.SiteResumed(site, command.actor(), command.reason(), timestampMillis),
                         "resumed");
     }
 
-    static CommandOutcome evacuate(ClusterState state, Command.Evacuate command, long timestampMillis) {
-        CommandOutcome rejection = rejectUnknownSite(state, command);
+    static CommandOutcome evacuate(
+            ClusterState state, AdminCommand.SiteScoped command, Evacuation.Action action, long timestampMillis) {
+        String site = command.site().name();
+        int parallelism = command.site().parallel();
+        CommandOutcome rejection = rejectUnknownSite(state, site);
         if (rejection != null) {
             return rejection;
         }
-        Evacuation current = state.site(command.site()).evacuation();
-        String problem = problem(command, current);
+        Evacuation current = state.site(site).evacuation();
+        String problem = problem(site, action, parallelism, current);
         return problem != null
                 ? CommandOutcome.rejected(problem)
                 : CommandOutcome.accepted(
                         new FleetEntries.SiteEvacuated(
-                                command.site(),
-                                command.action(),
-                                command.parallelism(),
-                                command.actor(),
-                                command.reason(),
-                                timestampMillis),
-                        message(command, current));
+                                site, action, parallelism, command.actor(), command.reason(), timestampMillis),
+                        message(site, action, current));
     }
 
     /** Every site in which the log knows a member. */
@@ -86,28 +83,28 @@ public final class SiteCommands {
         return sites;
     }
 
-    private static @Nullable String problem(Command.Evacuate command, @Nullable Evacuation current) {
-        boolean starts = command.action() == Evacuation.Action.EVACUATE || command.action() == Evacuation.Action.RETURN;
-        if (starts && (command.parallelism() < 1 || command.parallelism() > Evacuation.MAX_PARALLEL)) {
-            return "parallel: " + command.parallelism() + " (must be 1 to " + Evacuation.MAX_PARALLEL + " groups)";
+    private static @Nullable String problem(
+            String site, Evacuation.Action action, int parallelism, @Nullable Evacuation current) {
+        boolean starts = action == Evacuation.Action.EVACUATE || action == Evacuation.Action.RETURN;
+        if (starts && (parallelism < 1 || parallelism > Evacuation.MAX_PARALLEL)) {
+            return "parallel: " + parallelism + " (must be 1 to " + Evacuation.MAX_PARALLEL + " groups)";
         }
-        if (command.action() == Evacuation.Action.EVACUATE) {
+        if (action == Evacuation.Action.EVACUATE) {
             return null;
         }
         if (current == null) {
-            return "site " + command.site() + " isn't evacuated";
+            return "site " + site + " isn't evacuated";
         }
         boolean stopped =
                 current.stage() == Evacuation.Stage.STOPPED || current.stage() == Evacuation.Stage.RETURN_STOPPED;
-        return command.action() == Evacuation.Action.STOP && stopped
-                ? "no group is moved because of site " + command.site() + " already"
+        return action == Evacuation.Action.STOP && stopped
+                ? "no group is moved because of site " + site + " already"
                 : null;
     }
 
-    private static String message(Command.Evacuate command, @Nullable Evacuation current) {
-        String site = command.site();
+    private static String message(String site, Evacuation.Action action, @Nullable Evacuation current) {
         int movedCount = current == null ? 0 : current.movedGroups().size();
-        return switch (command.action()) {
+        return switch (action) {
             case EVACUATE ->
                 "the evacuation of site " + site + " begins; nobody there becomes a primary while there is another";
             case STOP ->

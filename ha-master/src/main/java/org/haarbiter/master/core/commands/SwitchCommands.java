@@ -3,6 +3,7 @@ package org.haarbiter.master.core.commands;
 import java.time.Instant;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
@@ -35,14 +36,14 @@ import org.jspecify.annotations.Nullable;
 final class SwitchCommands {
     private SwitchCommands() {}
 
-    static CommandOutcome schedule(GroupSnapshot snapshot, Group group, Command.Schedule command) {
-        long aheadMillis = command.atMillis() - snapshot.timestampMillis();
+    static CommandOutcome schedule(GroupSnapshot snapshot, Group group, AdminCommand.Switchover command) {
+        long aheadMillis = command.scheduledAtMillis() - snapshot.timestampMillis();
         if (aheadMillis <= 0 || aheadMillis > OperatorOverrides.Scheduled.MAX_AHEAD_MILLIS) {
-            return CommandOutcome.rejected("at: " + Instant.ofEpochMilli(command.atMillis())
+            return CommandOutcome.rejected("at: " + Instant.ofEpochMilli(command.scheduledAtMillis())
                     + " (must be to come, and within a year; the leader's clock says "
                     + Instant.ofEpochMilli(snapshot.timestampMillis()) + ")");
         }
-        String target = command.target();
+        String target = command.member();
         if (target != null && !group.members().containsKey(target)) {
             return SwitchoverInitiator.rejectUnknownMember(group, target);
         }
@@ -51,14 +52,14 @@ final class SwitchCommands {
         }
         OperatorOverrides.Scheduled before = group.maintenance().overrides().switchover();
         OperatorOverrides.Scheduled scheduled =
-                new OperatorOverrides.Scheduled(target, command.atMillis(), command.actor(), command.reason());
+                new OperatorOverrides.Scheduled(target, command.scheduledAtMillis(), command.actor(), command.reason());
         return CommandOutcome.accepted(
                 new SwitchEntries.SwitchoverScheduled(group.name(), scheduled, snapshot.timestampMillis()),
                 "group '" + group.name() + "': " + scheduled.describe() + " is scheduled"
                         + (before == null ? "" : " (before: " + before.describe() + ")"));
     }
 
-    static CommandOutcome unschedule(GroupSnapshot snapshot, Group group, Command command) {
+    static CommandOutcome unschedule(GroupSnapshot snapshot, Group group, AdminCommand command) {
         OperatorOverrides.Scheduled scheduled = group.maintenance().overrides().switchover();
         return scheduled == null
                 ? CommandOutcome.rejected("no switch of group '" + group.name() + "' is scheduled")
@@ -112,11 +113,11 @@ final class SwitchCommands {
                 && snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
     }
 
-    static CommandOutcome failover(GroupSnapshot snapshot, Group group, Command.Failover command) {
-        if (switchJustStarted(snapshot, group) && command.target() == null && !command.acceptDataLoss()) {
+    static CommandOutcome failover(GroupSnapshot snapshot, Group group, AdminCommand.Failover command) {
+        if (switchJustStarted(snapshot, group) && command.member() == null && !command.acceptDataLoss()) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
-        String target = command.target();
+        String target = command.member();
         if (target != null) {
             Member member = group.members().get(target);
             if (member == null) {
@@ -157,7 +158,7 @@ final class SwitchCommands {
                 + "(--accept-data-loss overrides)");
     }
 
-    static CommandOutcome promote(GroupSnapshot snapshot, Command.Promote command) {
+    static CommandOutcome promote(GroupSnapshot snapshot, AdminCommand.Promote command) {
         String blocker = promotionBlocker(snapshot, command.member());
         ReceivedReport target = snapshot.reportOf(command.member());
         if (blocker != null || target == null) {
@@ -201,7 +202,7 @@ final class SwitchCommands {
                 : startFailover(snapshot, group, command.member(), command.acceptDataLoss(), command);
     }
 
-    private static CommandOutcome adopt(GroupSnapshot snapshot, Command.Promote command, ReceivedReport target) {
+    private static CommandOutcome adopt(GroupSnapshot snapshot, AdminCommand.Promote command, ReceivedReport target) {
         String ownerProblem = AdoptionRule.foreignOwnerReason(snapshot);
         if (ownerProblem != null) {
             return CommandOutcome.rejected(ownerProblem);
@@ -284,7 +285,7 @@ final class SwitchCommands {
                 fire.entry(), fire.message() + (mismatch == null ? "" : ", although not as expected: " + mismatch));
     }
 
-    static CommandOutcome demote(GroupSnapshot snapshot, Group group, Command.Demote command) {
+    static CommandOutcome demote(GroupSnapshot snapshot, Group group, AdminCommand.Demote command) {
         if (!command.member().equals(group.primary())) {
             return CommandOutcome.rejected(command.member() + " isn't the primary of group '" + group.name() + "'; "
                     + group.primary() + " is");
@@ -307,13 +308,14 @@ final class SwitchCommands {
     }
 
     /** Judges a drill, which is allowed only if nothing else is wrong. A drill must not turn a weakness into an outage. */
-    static CommandOutcome drill(GroupSnapshot snapshot, Group group, Command.Drill command) {
+    static CommandOutcome drill(GroupSnapshot snapshot, Group group, AdminCommand command) {
+        boolean kill = command instanceof AdminCommand.DrillKill;
         DrillPolicy allowed = group.policy().drills();
-        if (allowed == DrillPolicy.NONE || (command.kill() && allowed != DrillPolicy.KILL)) {
+        if (allowed == DrillPolicy.NONE || (kill && allowed != DrillPolicy.KILL)) {
             return CommandOutcome.rejected("group '" + group.name() + "' allows "
                     + (allowed == DrillPolicy.NONE ? "no drills" : "drills by planned switches only")
                     + " (hactl group set "
-                    + group.name() + " --drills " + (command.kill() ? "kill" : "switchover")
+                    + group.name() + " --drills " + (kill ? "kill" : "switchover")
                     + " --reason ... allows this one)");
         }
         if (!(group.phase() instanceof Phase.Steady)) {
@@ -329,7 +331,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected("no drill while group '" + group.name() + "' isn't whole: " + healthProblem);
         }
         String reason = "drill: " + command.reason();
-        if (!command.kill()) {
+        if (!kill) {
             CommandOutcome switchover = SwitchoverInitiator.validate(snapshot, null, command.actor(), reason);
             return switchover.entry() instanceof SwitchEntries.PreparationStarted preparation
                     ? CommandOutcome.accepted(preparation.asDrill(), switchover.message())
@@ -380,7 +382,11 @@ final class SwitchCommands {
     }
 
     private static CommandOutcome startFailover(
-            GroupSnapshot snapshot, Group group, @Nullable String target, boolean acceptDataLoss, Command command) {
+            GroupSnapshot snapshot,
+            Group group,
+            @Nullable String target,
+            boolean acceptDataLoss,
+            AdminCommand command) {
         String unleasedWriter = snapshot.unleasedWriter();
         if (unleasedWriter != null) {
             return CommandOutcome.rejected(unleasedWriter + " (start its agent)");

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -71,7 +72,7 @@ public record SwitchPlan(
             if (member.name().equals(group.primary())) {
                 continue;
             }
-            CommandOutcome outcome = command(group, switchover, member.name()).validate(snapshot);
+            CommandOutcome outcome = validate(snapshot, switchover, member.name());
             ReceivedReport lastReport = snapshot.reportOf(member.name());
             if (outcome.entry() != null && lastReport != null && EligibilityCheck.isElectable(snapshot, member)) {
                 eligible.add(lastReport);
@@ -84,13 +85,12 @@ public record SwitchPlan(
             ReceivedReport best = CandidateRanking.best(snapshot, eligible);
             eligible.remove(best);
             Member member = group.member(best.report().member());
-            candidates.add(candidate(
-                    snapshot, member, command(group, switchover, member.name()).validate(snapshot)));
+            candidates.add(candidate(snapshot, member, validate(snapshot, switchover, member.name())));
         }
         String best = candidates.isEmpty() ? null : candidates.get(0).member().name();
         candidates.addAll(manualOnly);
         candidates.addAll(ineligible);
-        CommandOutcome outcome = command(group, switchover, target).validate(snapshot);
+        CommandOutcome outcome = validate(snapshot, switchover, target);
         LogEntry entry = outcome.entry();
         String successor = entry == null
                 ? null
@@ -106,10 +106,17 @@ public record SwitchPlan(
                 successor == null ? null : simulate(state, snapshot, switchover, successor));
     }
 
-    private static Command.SnapshotCommand command(Group group, boolean switchover, @Nullable String target) {
+    private static CommandOutcome validate(GroupSnapshot snapshot, boolean switchover, @Nullable String target) {
+        CommandOutcome rejection = CommandValidator.rejectUnlessManaged(snapshot);
+        if (rejection != null) {
+            return rejection;
+        }
         return switchover
-                ? new Command.Switchover(group.name(), target, ACTOR, ACTOR)
-                : new Command.Failover(group.name(), target, false, ACTOR, ACTOR);
+                ? SwitchoverInitiator.validate(snapshot, target, ACTOR, ACTOR)
+                : SwitchCommands.failover(
+                        snapshot,
+                        snapshot.adopted(),
+                        new AdminCommand.Failover(snapshot.name(), target, false, 0, ACTOR, ACTOR));
     }
 
     private static Candidate candidate(GroupSnapshot snapshot, Member member, CommandOutcome outcome) {

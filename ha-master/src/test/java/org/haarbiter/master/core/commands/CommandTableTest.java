@@ -1,6 +1,7 @@
-package org.haarbiter.master.admin;
+package org.haarbiter.master.core.commands;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -12,7 +13,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
 import org.junit.jupiter.api.Test;
 
-class CommandTranslatorTest {
+class CommandTableTest {
     /** What each field of the acts may hold. */
     private static final Map<String, String> SAMPLES = new TreeMap<>(Map.of(
             "site", "{\"name\":\"north\",\"parallel\":4}",
@@ -28,7 +29,7 @@ class CommandTranslatorTest {
 
     /** Of every act that there is; whoever adds one and forgets this finds it here. */
     @Test
-    void translatesEveryCommandExceptMasterAndDnsRepairCommands() throws Exception {
+    void handlesEveryCommandExceptMasterAndDnsRepairCommands() throws Exception {
         ObjectMapper json = new ObjectMapper();
         for (Map.Entry<String, Class<? extends AdminCommand>> entry :
                 AdminCommandBinder.typesByAction().entrySet()) {
@@ -52,9 +53,9 @@ class CommandTranslatorTest {
             AdminCommand command = AdminCommandBinder.read(request);
             assertThat(command).isInstanceOf(entry.getValue());
             if (!(command instanceof AdminCommand.MasterScoped) && !(command instanceof AdminCommand.RepairDns)) {
-                assertThat(CommandTranslator.translate(command).reason())
+                assertThatCode(() -> CommandTable.checkArguments(command))
                         .as(entry.getKey())
-                        .isEqualTo("x");
+                        .doesNotThrowAnyException();
             }
         }
     }

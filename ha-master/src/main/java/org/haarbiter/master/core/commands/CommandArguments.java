@@ -1,0 +1,266 @@
+package org.haarbiter.master.core.commands;
+
+import java.util.List;
+import java.util.Locale;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.api.AddressChange;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.DnsRecordSpec;
+import org.haarbiter.common.api.EndpointGroupSpec;
+import org.haarbiter.common.api.GroupRegistration;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.SiteSpec;
+import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.state.CheckedEndpoint;
+import org.haarbiter.master.core.state.DrillPolicy;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.EndpointCheck;
+import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.StaticRecords;
+import org.haarbiter.master.core.state.TrafficClass;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Parses the arguments of commands into the types of the replicated state. Every method throws {@link InvalidCommandException} for a
+ * malformed argument; none looks at the state. Stateless.
+ */
+public final class CommandArguments {
+    private CommandArguments() {}
+
+    /** The enum values of a {@link PolicyPatch}; null means unchanged. */
+    record PolicyModes(
+            @Nullable Durability durability,
+            @Nullable NoSyncReplicaPolicy onNoSyncReplica,
+            @Nullable DrillPolicy drills) {}
+
+    static PolicyModes policyModes(PolicyPatch patch) {
+        return new PolicyModes(
+                parseOptionalEnum("durability", patch.durability(), Durability.values()),
+                parseOptionalEnum("onNoSyncReplica", patch.onNoSyncReplica(), NoSyncReplicaPolicy.values()),
+                parseOptionalEnum("drills", patch.drills(), DrillPolicy.values()));
+    }
+
+    /** Checks the site of a command, which must not name a group as well. */
+    static void checkSite(@Nullable SiteSpec site, @Nullable String group) {
+        if (site != null) {
+            check("group", group == null ? null : "'" + group + "' (must be missing where a site is given)");
+            check("site: name", site.name().isEmpty() ? "missing" : null);
+        }
+    }
+
+    static void checkReservation(AdminCommand.ReserveGroup command) {
+        check("group", NameSyntax.groupNameError(command.group()));
+        checkName("from", command.from());
+    }
+
+    static void checkRegistration(AdminCommand.RegisterGroup command) {
+        GroupRegistration spec = command.registration();
+        check("group", NameSyntax.groupNameError(command.group()));
+        if (!NameSyntax.NAME.matcher(spec.engine()).matches()) {
+            throw new InvalidCommandException(
+                    "engine",
+                    "'" + spec.engine() + "' (must be the word that the group's agents have in their settings)");
+        }
+        positionKind(spec);
+        memberAddresses(spec);
+        if (command.policy() != null) {
+            policyModes(command.policy());
+        }
+    }
+
+    static PositionKind positionKind(GroupRegistration spec) {
+        return parseEnum("positionKind", spec.positionKind(), List.of(PositionKind.values()));
+    }
+
+    static SortedSet<HostPort> memberAddresses(GroupRegistration spec) {
+        TreeSet<HostPort> addresses = new TreeSet<>();
+        spec.members().forEach(text -> addresses.add(parseHostPort("members", text)));
+        if (addresses.isEmpty() || spec.members().size() > GroupRegistration.MAX_MEMBERS) {
+            throw new InvalidCommandException(
+                    "members",
+                    spec.members().size() + " addresses (must be 1 to " + GroupRegistration.MAX_MEMBERS + ")");
+        }
+        return addresses;
+    }
+
+    /** Returns the address changes by member name. */
+    static SortedMap<String, MemberEntries.Move> moves(AdminCommand.ConfirmAddresses command) {
+        check("changes", command.changes().isEmpty() ? "none (must be at least one)" : null);
+        TreeMap<String, MemberEntries.Move> moves = new TreeMap<>();
+        for (AddressChange change : command.changes()) {
+            checkName("changes: member", change.member());
+            check(
+                    "changes",
+                    moves.containsKey(change.member()) ? change.member() + " is listed twice (must be once)" : null);
+            moves.put(
+                    change.member(),
+                    new MemberEntries.Move(
+                            parseHostPort("changes: from", change.from()), parseHostPort("changes: to", change.to())));
+        }
+        return moves;
+    }
+
+    static void checkTrafficClassName(TrafficClassSpec spec) {
+        check("trafficClass: name", NameSyntax.groupNameError(spec.name()));
+    }
+
+    static TrafficClass trafficClass(TrafficClassSpec spec) {
+        checkTrafficClassName(spec);
+        TrafficClass.Target target = parseEnum(
+                "target",
+                spec.target(),
+                List.of(TrafficClass.Target.PRIMARY, TrafficClass.Target.REPLICAS, TrafficClass.Target.MEMBERS));
+        TrafficClass.Fallback fallback = spec.fallback().isEmpty()
+                ? TrafficClass.Fallback.NONE
+                : parseEnum("fallback", spec.fallback(), List.of(TrafficClass.Fallback.values()));
+        TreeSet<String> pins = new TreeSet<>(spec.pins());
+        check("trafficClass", TrafficClass.problem(target, pins, fallback));
+        return new TrafficClass(target, pins, fallback);
+    }
+
+    /** Returns the records to set, with the name in lower case and the type in upper case. */
+    public static StaticRecords recordsToSet(AdminCommand.SetRecords command) {
+        check("values", command.records().values().isEmpty() ? "none (must be one at least)" : null);
+        return records(command.records(), command.records().ttlSeconds());
+    }
+
+    /** Returns records without values, which is how the log expresses a removal. */
+    static StaticRecords recordsToRemove(AdminCommand.RemoveRecords command) {
+        List<String> values = command.records().values();
+        check("values", values.isEmpty() ? null : values + " (must be none)");
+        return records(command.records(), 0);
+    }
+
+    private static StaticRecords records(DnsRecordSpec spec, int ttlSeconds) {
+        return new StaticRecords(
+                spec.name().toLowerCase(Locale.ROOT),
+                spec.type().toUpperCase(Locale.ROOT),
+                spec.region(),
+                ttlSeconds,
+                spec.values());
+    }
+
+    /** Returns the desired endpoint group; all its endpoints are unchecked. */
+    static EndpointGroup endpointGroup(AdminCommand.SetEndpoints command) {
+        EndpointGroupSpec spec = command.endpoints();
+        String name = command.group();
+        check("group", NameSyntax.groupNameError(name));
+        if (!name.equals(name.toLowerCase(Locale.ROOT))) {
+            throw new InvalidCommandException(
+                    "group", "'" + name + "' (must be in small letters: the DNS doesn't tell them apart)");
+        }
+        EndpointGroupSpec.Check checkSpec = spec.check();
+        EndpointCheck check = new EndpointCheck(
+                parseEnum("check: kind", checkSpec.kind(), List.of(EndpointCheck.Kind.values())),
+                checkSpec.port(),
+                checkSpec.path(),
+                checkSpec.host(),
+                checkSpec.expectedStatus(),
+                checkSpec.expectedBody(),
+                checkSpec.verifyCertificate(),
+                checkSpec.intervalMillis(),
+                checkSpec.timeoutMillis(),
+                checkSpec.rise(),
+                checkSpec.fall());
+        TreeMap<String, CheckedEndpoint> endpoints = new TreeMap<>();
+        spec.endpoints().forEach((key, endpoint) -> endpoints.put(key, endpoint(key, endpoint)));
+        spec.loads().keySet().stream()
+                .filter(region -> !region.isEmpty())
+                .forEach(region -> checkName("loads", region));
+        EndpointGroup.Mode mode = parseEnum("mode", spec.mode(), List.of(EndpointGroup.Mode.values()));
+        return new EndpointGroup(
+                name, spec.ttlSeconds(), mode, spec.minHealthy(), check, spec.loads(), 0, 0, endpoints);
+    }
+
+    private static CheckedEndpoint endpoint(String name, EndpointGroupSpec.Endpoint spec) {
+        checkName("endpoints", name);
+        if (!spec.site().isEmpty()) {
+            checkName("endpoint " + name + ": site", spec.site());
+        }
+        String address = spec.canonicalAddress();
+        if (address == null) {
+            throw new InvalidCommandException(
+                    "endpoint " + name + ": address",
+                    "'" + spec.address() + "' (must be an IPv4 or IPv6 address, not a host name)");
+        }
+        CheckedEndpoint.State state = new CheckedEndpoint.State(CheckedEndpoint.Health.UNCHECKED, "", 0, false, null);
+        return new CheckedEndpoint(address, spec.site(), spec.weight(), spec.order(), spec.capacity(), state);
+    }
+
+    /** Returns the settings of an endpoint group, as {@code set-endpoints} takes them. */
+    public static EndpointGroupSpec toSpec(EndpointGroup group) {
+        EndpointCheck check = group.check();
+        TreeMap<String, EndpointGroupSpec.Endpoint> endpoints = new TreeMap<>();
+        group.endpoints()
+                .forEach((name, endpoint) -> endpoints.put(
+                        name,
+                        new EndpointGroupSpec.Endpoint(
+                                endpoint.address(),
+                                endpoint.site(),
+                                endpoint.weight(),
+                                endpoint.order(),
+                                endpoint.capacity())));
+        return new EndpointGroupSpec(
+                group.ttlSeconds(),
+                label(group.mode()),
+                group.minHealthy(),
+                new EndpointGroupSpec.Check(
+                        label(check.kind()),
+                        check.port(),
+                        check.path(),
+                        check.host(),
+                        check.expectedStatus(),
+                        check.expectedBody(),
+                        check.verifyCertificate(),
+                        check.intervalMillis(),
+                        check.timeoutMillis(),
+                        check.rise(),
+                        check.fall()),
+                group.loads(),
+                endpoints);
+    }
+
+    static void checkName(String field, String name) {
+        check(field, NameSyntax.NAME.matcher(name).matches() ? null : "'" + name + "' (must be a name)");
+    }
+
+    private static void check(String field, @Nullable String problem) {
+        if (problem != null) {
+            throw new InvalidCommandException(field, problem);
+        }
+    }
+
+    private static HostPort parseHostPort(String field, String text) {
+        try {
+            return HostPort.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new InvalidCommandException(field, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static <E extends Enum<E>> @Nullable E parseOptionalEnum(String field, @Nullable String text, E[] values) {
+        return text == null ? null : parseEnum(field, text, List.of(values));
+    }
+
+    private static <E extends Enum<E>> E parseEnum(String field, String text, List<E> values) {
+        List<String> labels = values.stream().map(CommandArguments::label).toList();
+        int index = labels.indexOf(text);
+        if (index < 0) {
+            throw new InvalidCommandException(
+                    field, "'" + text + "' (must be one of " + String.join(", ", labels) + ")");
+        }
+        return values.get(index);
+    }
+
+    private static String label(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT);
+    }
+}
