@@ -23,7 +23,7 @@ const LOSS_MILLIS = 3_000;
  * @property {number} lossAt when a loss was accepted; 0 while it isn't
  * @property {any} plan the newest plan of a switch
  * @property {boolean} sent
- * @property {{sentence: string, accepted: boolean, epoch?: number} | null} result
+ * @property {{message: string, accepted: boolean, epoch?: number} | null} result
  * @property {Element | null} before where the focus was
  */
 
@@ -50,7 +50,7 @@ export const acting = () => open !== null;
 
 /** @param {string} action @param {() => void} press @param {string} title */
 function guarded(action, press, title) {
-  const needs = me()?.needs[action];
+  const needs = me()?.requiredRoles[action];
   return html`<button data-act=${action} class=${ACTS[action].typed ? 'danger' : ''} ?disabled=${!me() || !!needs || unreliable()}
     @click=${press}>${title}${needs ? html` <small>needs ${needs}</small>` : nothing}</button> `;
 }
@@ -113,22 +113,22 @@ async function send(one) {
     const result = await response.json();
     one.result = {...result, accepted: response.ok};
   } catch {
-    one.result = {sentence: 'Sent, and not known to be done: no answer came. Look at the log before you ask again.', accepted: false};
+    one.result = {message: 'Sent, and not known to be done: no answer came. Look at the log before you ask again.', accepted: false};
   }
   askAgain();
   draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog button'))?.focus());
 }
 
-/** What the masters would answer to the act now; null while a field is empty. @param {Open} one @returns {{sentence: string, accepted: boolean} | null} */
+/** What the masters would answer to the act now; null while a field is empty. @param {Open} one @returns {{message: string, accepted: boolean} | null} */
 function verdict(one) {
   const kind = ACTS[one.action];
   if (Object.entries(kind.fields ?? {}).some(([name, field]) => !field.optional && !one.values[name])) return null;
-  if (kind.unjudged) return {sentence: '', accepted: true};
+  if (kind.unjudged) return {message: '', accepted: true};
   try {
     const asked = answer('/v1/plans', 1_000, {...act(one, '...'), ...kind.plan && {member: one.values.to}});
-    return asked.error ? {sentence: asked.error, accepted: false} : asked.data ?? {sentence: 'Asking …', accepted: false};
+    return asked.error ? {message: asked.error, accepted: false} : asked.data ?? {message: 'Asking …', accepted: false};
   } catch (error) {
-    return {sentence: error.message, accepted: false};
+    return {message: error.message, accepted: false};
   }
 }
 
@@ -150,8 +150,8 @@ function replan(one) {
 /** What accepting a loss would cost. @param {Open} one */
 function estimate({plan, about, values}) {
   const candidate = plan?.candidates.find(each => each.member === (about.member || values.to || plan.to));
-  return candidate && candidate.lacks >= 0
-    ? `When both were last heard, ${candidate.member} lacked ${candidate.lacks} ${candidate.unit} of ${plan.primary}. Later writes may be lost, too.`
+  return candidate && candidate.missing != null
+    ? `When both were last heard, ${candidate.member} lacked ${candidate.missing} ${candidate.unit} of ${plan.primary}. Later writes may be lost, too.`
     : "How much would be lost isn't known.";
 }
 
@@ -173,7 +173,7 @@ const candidates = one => html`<label>Who takes over <select id="to" @change=${e
   draw();
 }}>
   <option value="">the best</option>
-  ${one.plan?.candidates.map(each => html`<option value=${each.member} .selected=${one.values.to === each.member}>${each.member}${each.site ? `, ${each.site}` : ''}${each.able ? '' : " (can't)"}</option>`)}</select></label>`;
+  ${one.plan?.candidates.map(each => html`<option value=${each.member} .selected=${one.values.to === each.member}>${each.member}${each.site ? `, ${each.site}` : ''}${each.eligible ? '' : " (can't)"}</option>`)}</select></label>`;
 
 /** @param {Open} one @param {string} title */
 function asking(one, title) {
@@ -190,9 +190,9 @@ function asking(one, title) {
     ${kind.does ? html`<p>${kind.does}</p>` : nothing}
     ${site ? sitePlan(site, kind.moves ?? '') : nothing}
     <dl class="plan">
-      ${said?.sentence ? html`<dt>${said.accepted ? 'Would happen' : 'Not now'}</dt><dd class=${said.accepted ? '' : 'state degraded'}>${said.sentence}</dd>` : nothing}
+      ${said?.message ? html`<dt>${said.accepted ? 'Would happen' : 'Not now'}</dt><dd class=${said.accepted ? '' : 'state degraded'}>${said.message}</dd>` : nothing}
       ${plan?.accepted && !one.lossAt && (!values.to || plan.to === values.to) ? html`<dt>Would be lost</dt><dd>${plan.loss}</dd>
-        <dt>Without writes</dt><dd>${plan.expectedMillis < 0 ? plan.expectation : `about ${span(plan.expectedMillis)}, by earlier switches`}</dd>` : nothing}</dl>
+        <dt>Without writes</dt><dd>${plan.outage.expectedMillis == null ? plan.outage.description : `about ${span(plan.outage.expectedMillis)}, by earlier switches`}</dd>` : nothing}</dl>
     ${kind.plan ? candidates(one) : nothing}
     ${Object.entries(kind.fields ?? {}).map(([name, field]) => input(one, name, field))}
     ${kind.loss ? html`<label class="loss"><input id="loss" type="checkbox" .checked=${one.lossAt > 0}
@@ -207,10 +207,10 @@ function asking(one, title) {
 }
 
 /** @param {Open} one @param {NonNullable<Open['result']>} result */
-function answered({action, about, values}, {sentence, accepted, epoch}) {
+function answered({action, about, values}, {message, accepted, epoch}) {
   const switches = accepted && epoch && !values.at && ['switchover', 'failover', 'promote', 'drill', 'drill-kill'].includes(action);
   const where = switches ? groupPath(about.group ?? '', 'switches', epoch) : accepted && about.site ? sitePath(about.site) : '';
-  return html`<p class="summary ${accepted ? 'done' : 'state down'}" role="status">${accepted ? '' : '✕ '}${sentence}</p>
+  return html`<p class="summary ${accepted ? 'done' : 'state down'}" role="status">${accepted ? '' : '✕ '}${message}</p>
     <p>${where ? html`<a href=${where}>See how it goes</a>` : accepted ? nothing : html`<a href="/console/switches">The log</a>`}</p>
     <p class="acts"><button type="button" @click=${close}>Close</button></p>`;
 }

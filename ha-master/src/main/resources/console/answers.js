@@ -99,7 +99,7 @@ async function ask(key, path, body, one, everyMillis) {
     one.status = response.status;
     // What isn't there any more, or may not be seen any more, isn't shown any more.
     if ([401, 403, 404].includes(response.status)) Object.assign(one, {data: null, at: 0});
-    if (!response.ok) throw new Error(data.sentence ?? `the master answers with status ${response.status}`);
+    if (!response.ok) throw new Error(data.message ?? `the master answers with status ${response.status}`);
     Object.assign(one, {data, at: Date.now(), error: null, failures: 0});
   } catch (error) {
     one.failures++;

@@ -52,7 +52,7 @@ let seen = 0;
 export const old = () => picture().at > 0 && Date.now() - Math.max(picture().at, seen) >= (document.hidden ? HIDDEN_OLD_MILLIS : OLD_MILLIS);
 
 /** Puts the first sentence of an old page in its time. */
-export const dated = () => old() ? html`At ${moment(picture().data.wallMillis)}: ` : nothing;
+export const dated = () => old() ? html`At ${moment(picture().data.timestampMillis)}: ` : nothing;
 
 /** Whether the page shows too little to act on. */
 export const unreliable = () => old() || !picture().data?.leader;
@@ -74,7 +74,7 @@ function view() {
 function noAnswer(status) {
   const others = status.masters.filter(master => master.admin && master.admin !== location.host);
   const down = status.groups.filter(one => one.state === 'down').length;
-  return html`<p class="band" role="alert">${location.host} hasn't answered for ${Math.round((Date.now() - picture().at) / 1_000)} s. What you see is from ${moment(status.wallMillis)} UTC.
+  return html`<p class="band" role="alert">${location.host} hasn't answered for ${Math.round((Date.now() - picture().at) / 1_000)} s. What you see is from ${moment(status.timestampMillis)} UTC.
     ${down ? `${count(down, 'group')} took no writes then. Other databases` : 'Databases'} write on without masters while their agents permit it.
     ${others.length ? 'Ask another master: ' : nothing}${others.map(master => html`<a href="${location.protocol}//${master.admin}${location.pathname}${location.search}">${master.name}</a> `)}</p>`;
 }
@@ -82,20 +82,20 @@ function noAnswer(status) {
 /** @param {any} status */
 function noLeader(status) {
   const lost = status.masters.filter(master => master.state === 'unreachable').map(master => master.name);
-  return html`<p class="band" role="alert">No leader${lead.sinceMillis ? ` for ${span(status.wallMillis - lead.sinceMillis)}` : ''}, so no switch can happen.
+  return html`<p class="band" role="alert">No leader${lead.sinceMillis ? ` for ${span(status.timestampMillis - lead.sinceMillis)}` : ''}, so no switch can happen.
     ${2 * lost.length < status.masters.length ? 'A new one is being elected.' : `There is no quorum: bring back ${lost.join(' or ')}. Each primary writes until its lease ends, and longer while the agents of its replicas permit it.`}
-    This is what ${status.answeredBy} knows by itself.</p>`;
+    This is what ${status.respondingMaster} knows by itself.</p>`;
 }
 
 /** What a reader must know before anything else on the page. @param {any} status */
 function band(status) {
   if (!status) return nothing;
   // A follower believes in a leader that has just died until its election timer runs out. That it answers by itself tells more.
-  if (status.answeredBy !== status.leader) status.leader = '';
-  if (lead.leader !== status.leader) Object.assign(lead, {sinceMillis: lead.leader === null ? 0 : status.wallMillis, leader: status.leader});
+  if (status.respondingMaster !== status.leader) status.leader = '';
+  if (lead.leader !== status.leader) Object.assign(lead, {sinceMillis: lead.leader === null ? 0 : status.timestampMillis, leader: status.leader});
   if (old()) return noAnswer(status);
   if (!status.leader) return noLeader(status);
-  return html`${status.wallMillis - lead.sinceMillis < NEW_LEADER_MILLIS ? html`<p class="band news" role="status">${status.leader} leads since ${moment(lead.sinceMillis)} UTC.</p>` : nothing}
+  return html`${status.timestampMillis - lead.sinceMillis < NEW_LEADER_MILLIS ? html`<p class="band news" role="status">${status.leader} leads since ${moment(lead.sinceMillis)} UTC.</p>` : nothing}
     ${outdated() ? html`<p class="band news" role="status">This master serves another version of the console. <button @click=${() => location.reload()}>Reload</button></p>` : nothing}`;
 }
 
@@ -105,7 +105,7 @@ let refused = '';
 async function session(token) {
   try {
     const response = await request('/v1/session', {token});
-    refused = response.ok ? '' : (await response.json()).sentence;
+    refused = response.ok ? '' : (await response.json()).message;
   } catch {
     refused = 'No master answers.';
   }
@@ -154,7 +154,7 @@ function page() {
     ${status ? html`<footer ?inert=${acting()}>
       <p class="acts">${copyButton('Copy link', address)} ${copyButton('Copy as text', pageText)} <button @click=${() => print()}>Print</button>
         <span class="soft">${who?.name ? `${who.name}, ` : ''}${who?.role}</span> ${who?.session ? html`<button @click=${() => session('')}>Log out</button>` : nothing}</p>
-      <p class="printed">Printed at ${moment(status.wallMillis, 'day')} UTC from log index ${status.appliedIndex} of ${status.cluster}: ${address()}</p></footer>` : nothing}
+      <p class="printed">Printed at ${moment(status.timestampMillis, 'day')} UTC from log index ${status.appliedIndex} of ${status.cluster}: ${address()}</p></footer>` : nothing}
     ${dialog()}${copyByHand()}${keys ? help() : nothing}`;
 }
 

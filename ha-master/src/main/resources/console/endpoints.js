@@ -24,8 +24,8 @@ function one(group) {
     const about = {group: group.name, member: each.name};
     return [each.name, each.address, each.site, html`<span class="state ${each.health === 'unhealthy' ? 'down' : ''}">${each.health === 'unhealthy' ? '✕ ' : ''}${each.health}</span>`,
       each.sinceMillis ? moment(each.sinceMillis, 'day') : '–', percent(each.sharePerMille), ...regions.map(region => percent(group.shares[region][each.name] ?? 0)),
-      html`${each.byHand ? html`<b>${each.byHand}</b> by ${each.by}: ${each.reason}. ` : nothing}${each.findings.map(found => `${found.master}: ${found.says}${found.detail ? `, ${found.detail}` : ''}`).join('; ') || each.why}`,
-      each.byHand ? button(each.byHand === 'drained' ? 'undrain-endpoint' : 'clear-endpoint-override', about) : html`${button('drain-endpoint', about)}${button('override-endpoint', about)}`];
+      html`${each.override ? html`<b>${each.override}</b> by ${each.actor}: ${each.reason}. ` : nothing}${each.checkResults.map(found => `${found.master}: ${found.result}${found.detail ? `, ${found.detail}` : ''}`).join('; ') || each.healthReason}`,
+      each.override ? button(each.override === 'drained' ? 'undrain-endpoint' : 'clear-endpoint-override', about) : html`${button('drain-endpoint', about)}${button('override-endpoint', about)}`];
   };
   return html`<div class="title"><h2>${group.name}</h2><p class="acts">${set(group.name, group.settings, 'Change')}${button('remove-endpoints', {group: group.name}, 'Remove')}</p></div>
     ${table(group.name, ['Endpoint', 'Address', 'Site', 'Health', 'Since (UTC)', '#Share', ...regions.map(region => `#Of ${region}`), '~What the masters find', 'Acts'], group.endpoints.map(row))}

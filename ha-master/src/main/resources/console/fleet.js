@@ -18,13 +18,13 @@ const MANY = 3;
 const HEADS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Well', 'Lag', 'DNS', 'Last proved'];
 
 /** The worst first, and of these the most important. @param {any} a @param {any} b */
-const byUrgency = (a, b) => rank(a.state) - rank(b.state) || a.priority - b.priority;
+const byUrgency = (a, b) => rank(a.state) - rank(b.state) || a.policy.priority - b.policy.priority;
 
 /** The other clusters of the fleet, each with its answer. */
 const others = () => (me()?.clusters ?? []).map(name => ({name, asked: answer(`/v1/clusters/${encodeURIComponent(name)}`, 2_000)}));
 
 /** Where a cluster's own console is. @param {any} status */
-const consoleOf = status => `${location.protocol}//${status.masters.find(master => master.name === status.answeredBy)?.admin}`;
+const consoleOf = status => `${location.protocol}//${status.masters.find(master => master.name === status.respondingMaster)?.admin}`;
 
 /** The groups of another cluster; none while it doesn't answer, since an old picture would pass for the present. */
 const groupsOf = ({name, asked}) => asked.data && asked.failures < 2 ? asked.data.groups.map(group => ({...group, cluster: name, home: consoleOf(asked.data)})) : [];
@@ -49,10 +49,10 @@ const within = (owner, one) => ({...one, subject: !one.subject || one.subject ==
 
 /** @param {any} group @param {string} text */
 const matches = (group, text) => text === group.state
-  || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress} ${group.durability} ${group.cluster ?? ''}`.toLowerCase().includes(text.toLowerCase());
+  || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress} ${group.policy.durability} ${group.cluster ?? ''}`.toLowerCase().includes(text.toLowerCase());
 
 /** Whether it is bad, in one sentence. An old picture speaks of the past. @param {any} status */
-function headline({groups, wallMillis}) {
+function headline({groups, timestampMillis}) {
   const having = state => groups.filter(group => group.state === state).length;
   const [down, switching, adopted] = [having('down'), having('switching'), groups.length - having('not-adopted')];
   if (!adopted) return html`<h1>No group is ${groups.length ? 'adopted' : 'known'} yet</h1>`;
@@ -61,7 +61,7 @@ function headline({groups, wallMillis}) {
   const sentence = down ? `${of(down)} ${takes(down)} no writes`
     : switching ? `${of(switching)} ${old() ? 'switched' : switching === 1 ? 'is switching' : 'are switching'}`
     : `${adopted === 1 ? 'The group' : `All ${adopted} groups`} ${takes(adopted)} writes`;
-  return html`<h1 class=${down ? 'down' : ''}>${old() ? html`At ${moment(wallMillis)} ${sentence[0].toLowerCase()}${sentence.slice(1)}` : sentence}</h1>`;
+  return html`<h1 class=${down ? 'down' : ''}>${old() ? html`At ${moment(timestampMillis)} ${sentence[0].toLowerCase()}${sentence.slice(1)}` : sentence}</h1>`;
 }
 
 /** @param {any[]} groups @param {string} text */
@@ -78,7 +78,7 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
 
 /** The groups that need a person, those with one cause together: a silent site, or the same worst problem code. @param {any[]} groups */
 function causes(groups) {
-  const cause = group => group.silentSites.length ? `site ${group.silentSites[0]}` : group.problems[0]?.code;
+  const cause = group => group.health.unreachableSites.length ? `site ${group.health.unreachableSites[0]}` : group.problems[0]?.code;
   const needy = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort(byUrgency);
   return [...Map.groupBy(needy, group => `${group.state} ${cause(group)}`).values()].flatMap(alike => alike.length >= MANY ? [alike] : alike.map(group => [group]))
     .sort((a, b) => byUrgency(a[0], b[0]));
@@ -90,19 +90,19 @@ function needy(alike) {
   const mark = html`<span class="state ${first.state}">${stateOf(first.state).mark}</span>`;
   const [worst] = first.problems;
   const more = first.problems.length > 1 ? html` <a class="soft" href=${pathOf(first)}>and ${first.problems.length - 1} more</a>` : nothing;
-  const [site] = first.silentSites;
-  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.paused ? ' ‖' : ''}</a> ${worst ? problem({...worst, subject: worst.subject === first.name ? '' : worst.subject}) : stateOf(first.state).one}${more}</li>`;
+  const [site] = first.health.unreachableSites;
+  if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.policy.paused ? ' ‖' : ''}</a> ${worst ? problem({...worst, subject: worst.subject === first.name ? '' : worst.subject}) : stateOf(first.state).one}${more}</li>`;
   return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
     ${worst ? problem(within(first.name, worst)) : nothing}</li>`;
 }
 
 /** @param {any} one */
 const lastSwitch = one => html`<li>
-  ${moment(one.startedWallMillis)}
+  ${moment(one.startedAtMillis)}
   <a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>
   <span>${course(one)}</span>
-  <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.wallMillis - (one.outage?.startedAtMillis ?? one.startedWallMillis)))}` : withoutWrites(one)}</span>
-  <span class="cause">${one.cause}</span></li>`;
+  <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.timestampMillis - (one.outage?.startedAtMillis ?? one.startedAtMillis)))}` : withoutWrites(one)}</span>
+  <span class="cause">${one.origin.cause}</span></li>`;
 
 /** Gives a cell its address and title when it is pointed at. A browser takes longer for a thousand links than for the rest of the page. @param {any[]} here */
 const point = here => event => {
@@ -120,8 +120,8 @@ const WELL = html`<a></a>`;
 const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
   <span role="cell"><a href=${pathOf(group)}>${group.name}</a>${group.cluster ? html` <span class="soft">${group.cluster}</span>` : nothing}</span>
   <span role="cell" class="state ${group.state}">${stateOf(group.state).mark} ${group.state === 'ok' ? 'well' : group.state}</span>
-  ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.healthyMembers}/${group.members}`, span(group.maxLagMillis), group.names,
-    group.proved ? ago(group.proved.wallMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
+  ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.health.healthyMembers}/${group.health.members}`, span(group.health.maxLagMillis), group.dns,
+    group.lastSuccessfulSwitch ? ago(group.lastSuccessfulSwitch.timestampMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
 
 /** Only the rows in sight are in the page, however many groups there are. @param {any[]} groups @param {number} nowMillis */
 function rows(groups, nowMillis) {
@@ -161,7 +161,7 @@ export function fleet() {
   const tableLater = mapped && groups.length > SCREEN_OF_CELLS && !document.querySelector('.map');
   if (tableLater) draw();
   return html`
-    ${headline({groups, wallMillis: status.wallMillis})}
+    ${headline({groups, timestampMillis: status.timestampMillis})}
     <div class="title">${counts(groups, text)}<p class="acts">${links({})}${button(status.pause ? 'resume' : 'pause', {}, `${status.pause ? 'Resume' : 'Pause'} ${elsewhere.length ? `cluster ${status.cluster}` : 'the fleet'}`)}</p></div>
     ${problems([...status.problems, ...problemsOf(elsewhere)].sort(worstFirst))}
     ${clusters(status, elsewhere)}
@@ -177,5 +177,5 @@ export function fleet() {
     </div>
     ${mapped ? html`<h2>Every group, by the site of its primary</h2>${map(groups)}` : nothing}
     ${filter('Filter by name, state, engine, site, address', found.length, groups.length)}
-    ${tableLater ? nothing : rows(found, status.wallMillis)}`;
+    ${tableLater ? nothing : rows(found, status.timestampMillis)}`;
 }

@@ -20,8 +20,8 @@ const looks = member => member.healthy ? 'ok' : member.state === 'running' ? 'de
 
 /** @param {any} member */
 function says(member) {
-  if (member.role === 'primary') return `primary, takes ${member.writable ? '' : 'no '}writes`;
-  return member.healthy ? `${member.role}, ${span(member.lagMillis)} behind` : `${member.role}, ${member.state}`;
+  if (member.role === 'primary') return `primary, takes ${member.writes.writable ? '' : 'no '}writes`;
+  return member.healthy ? `${member.role}, ${span(member.replication.lagMillis)} behind` : `${member.role}, ${member.state}`;
 }
 
 /** Sites are columns. The primary stands above the others, and a line leads from a source to whoever follows it. @param {any[]} members */
@@ -36,13 +36,13 @@ function topology(members) {
   });
   const high = Math.max(...places.map(place => place.y)) + HIGH + 16;
   const flow = ({member, x, y}) => {
-    const from = places.find(place => place.member.name === member.source || place.member.address === member.source);
+    const from = places.find(place => place.member.name === member.replication.source || place.member.address === member.replication.source);
     if (!from || from.member === member) return nothing;
     const [fromX, fromY] = [from.x + WIDE / 2, from.y + HIGH];
     // One that stands below another is reached past that one's side.
     const side = x - 7;
     const way = y > BELOW ? `${side} ${BELOW - 40}, ${side} ${BELOW - 10} V ${y + HIGH / 2} H ${x}` : `${x + WIDE / 2} ${y - 36}, ${x + WIDE / 2} ${y}`;
-    return svg`<path class="flow ${member.receiving ? '' : 'cut'}" d="M${fromX} ${fromY} C ${fromX} ${fromY + 34}, ${way}"/>`;
+    return svg`<path class="flow ${member.replication.receiving ? '' : 'cut'}" d="M${fromX} ${fromY} C ${fromX} ${fromY + 34}, ${way}"/>`;
   };
   return html`<svg class="topology" viewBox="0 0 ${sites.length * COLUMN} ${high}" width=${sites.length * COLUMN} role="img" aria-label="Who follows whom; the table of members says the same">
     ${sites.map((site, i) => svg`<rect class="ground" x=${i * COLUMN + 3} y="2" width=${COLUMN - 6} height=${high - 4} rx="6"/><text class="small" x=${i * COLUMN + 15} y="23">${site || 'no site'}</text>`)}
@@ -63,17 +63,17 @@ function ofMember(group, member) {
     ${button(workedOn ? 'end-downtime' : 'start-downtime', about)}${button(member.role === 'fenced' ? 'unfence' : 'fence', about)}${button('rebuild', about)}${button('remove-member', about)}` : nothing}</div></details>`;
 }
 
-/** @param {number} many negative where it isn't known */
-const figure = many => many < 0 ? '–' : many;
+/** @param {number | null} many null if unknown */
+const figure = many => many ?? '–';
 
 /** @param {any} group */
-const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writes', 'Version', '#Lag', `#${group.unit || 'Transactions'} behind`, '#To apply', '#Heard', '#Lease', 'Acts'],
+const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writes', 'Version', '#Lag', `#${group.guarantees.unit || 'Transactions'} behind`, '#To apply', '#Heard', '#Lease', 'Acts'],
   group.members.map(member => [
     html`${member.name} ${links({member: member.name, group: group.name, site: member.site})}`, member.site, member.role,
-    html`<span class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</span>`, member.state === 'silent' ? '?' : member.writable ? 'yes' : 'no', member.version,
-    span(member.lagMillis),
-    figure(member.transactionsBehind), figure(member.transactionsToApply), member.heardMillisAgo < 0 ? 'never' : `${span(member.heardMillisAgo)} ago`,
-    member.leaseEndsMillis > 0 ? span(member.leaseEndsMillis) : '–', ofMember(group, member)]));
+    html`<span class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</span>`, member.state === 'silent' ? '?' : member.writes.writable ? 'yes' : 'no', member.version,
+    span(member.replication.lagMillis),
+    figure(member.replication.transactionsBehind), figure(member.replication.transactionsToApply), member.agent.lastSeenMillisAgo == null ? 'never' : `${span(member.agent.lastSeenMillisAgo)} ago`,
+    member.writes.leaseRemainingMillis > 0 ? span(member.writes.leaseRemainingMillis) : '–', ofMember(group, member)]));
 
 /** @param {any} one */
 function acts(one) {
@@ -85,7 +85,7 @@ function acts(one) {
 }
 
 /** @param {any} one */
-function settings({name, settings: {policy, classes}, durability}) {
+function settings({name, settings: {policy, trafficClasses: classes}, guarantees: {durability}}) {
   const about = {group: name};
   const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills};
   return html`<h2>Settings</h2><p>${durability}; priority ${policy.priority}; drills: ${policy.drills}</p>
@@ -94,7 +94,7 @@ function settings({name, settings: {policy, classes}, durability}) {
 }
 
 /** @param {string} name @param {any} log */
-const switches = (name, log) => html`<h2>Switches</h2><ul class="list switches">${log?.switches.map(each => html`<li>${moment(each.startedWallMillis, 'day')}
+const switches = (name, log) => html`<h2>Switches</h2><ul class="list switches">${log?.switches.map(each => html`<li>${moment(each.startedAtMillis, 'day')}
   <a href=${groupPath(name, 'switches', each.epoch)}>${each.kind}</a><span>${course(each)}</span><span class="number">${withoutWrites(each)}</span></li>`)}</ul>`;
 
 /** A name that no group has: the nearest names, and the log of a group that was forgotten. @param {string} name @param {any} log */
@@ -118,22 +118,22 @@ export function group(name) {
   const one = asked.data;
   if (!one) return waiting(asked, name);
   const {mark, one: is} = stateOf(one.state);
-  const nowMillis = picture().data?.wallMillis ?? Date.now();
-  const proved = why?.proved;
+  const nowMillis = picture().data?.timestampMillis ?? Date.now();
+  const proved = why?.lastSuccessfulSwitch;
   return html`
     <h1 class=${one.state}>${dated()}${mark} ${one.name} ${is}${one.pause && one.state !== 'paused' ? ', and is paused' : ''} <small>${one.engine}, epoch ${one.epoch}${one.settings ? `, ${one.settings.policy.durability}` : ''}</small></h1>
     <p class="summary">${why?.summary}</p>
     ${one.phaseDetail ? html`<p class="summary"><a href=${groupPath(name, 'switches', one.epoch)}>For ${span(one.phaseMillis)}</a>: ${one.phaseDetail}</p>` : nothing}
-    ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.atWallMillis, 'day')} UTC by ${one.scheduled.by}: ${one.scheduled.reason}</p>` : nothing}
+    ${one.scheduled ? html`<p class="summary">A switch is scheduled for ${moment(one.scheduled.scheduledAtMillis, 'day')} UTC by ${one.scheduled.actor}: ${one.scheduled.reason}</p>` : nothing}
     ${problems(one.problems, each => remedyButton(each, one.epoch))}
-    ${one.epoch ? acts(one) : one.expected ? html`<p class="acts">${button('delete-group', {group: name})}</p>` : nothing}
+    ${one.epoch ? acts(one) : one.registration ? html`<p class="acts">${button('delete-group', {group: name})}</p>` : nothing}
     ${one.members.length ? html`<div class="wide" tabindex="0" role="region" aria-label="Topology">${topology(one.members)}</div>` : nothing}
     ${members(one)}
     <div class="two">
       <section><h2>What it could bear now</h2><ul class="list">
-        <li>${proved ? `last proved ${ago(proved.wallMillis, nowMillis)}, with ${outageText(proved.outage)}` : 'no switch of the last year proves that another member can take over'}</li>
-        ${why?.protections.map(each => html`<li class="what">${each}</li>`)}</ul></section>
-      <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.names)}${one.settings ? settings(one) : nothing}</section></div>
+        <li>${proved ? `last proved ${ago(proved.timestampMillis, nowMillis)}, with ${outageText(proved.outage)}` : 'no switch of the last year proves that another member can take over'}</li>
+        ${why?.guarantees.map(each => html`<li class="what">${each}</li>`)}</ul></section>
+      <section>${switches(name, log)}<h2>DNS names</h2>${groupNames(one.dns)}${one.settings ? settings(one) : nothing}</section></div>
     <details><summary>What each rule says now</summary>
-      ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.does}>${rule.rule}</span>`, rule.outcome, rule.sentence]) ?? [], true)}</details>`;
+      ${table('Rules', ['Rule', 'Says', '~Because'], why?.rules.map(rule => [html`<span title=${rule.description}>${rule.rule}</span>`, rule.outcome, rule.message]) ?? [], true)}</details>`;
 }

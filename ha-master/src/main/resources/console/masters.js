@@ -7,10 +7,10 @@ import {iso, masterMark, moment, problems, table, waiting} from './words.js';
 
 /** @param {any} master @param {any} view as the leader sees all */
 function row(master, view) {
-  const own = master.name === view.answeredBy ? view : master.state === 'unreachable' || !master.admin ? null : answer(`/v1/masters/${encodeURIComponent(master.name)}`, 2_000).data;
+  const own = master.name === view.respondingMaster ? view : master.state === 'unreachable' || !master.admin ? null : answer(`/v1/masters/${encodeURIComponent(master.name)}`, 2_000).data;
   const about = {name: master.name, values: {raft: master.raft}};
   return [master.name, html`<span class="state ${master.state === 'unreachable' ? 'down' : ''}">${masterMark(master)}${master.state}</span>`, own?.appliedIndex ?? '–',
-    own?.certificateUntilWallMillis ? iso(own.certificateUntilWallMillis).slice(0, 10) : '–', master.raft, master.agents, master.admin,
+    own?.timestamps.certificateExpiresAtMillis ? iso(own.timestamps.certificateExpiresAtMillis).slice(0, 10) : '–', master.raft, master.agents, master.admin,
     html`${master.state === 'follower' ? button('transfer-leader', about) : ''}${button('remove-master', about)}`];
 }
 
@@ -21,8 +21,8 @@ export function masters() {
   if (!view) return waiting(asked, 'the masters');
   const lost = view.masters.filter(master => master.state === 'unreachable').length;
   const spare = Math.floor((view.masters.length - 1) / 2) - lost;
-  const leads = view.leader === view.answeredBy;
-  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${dated()}${leads ? html`${view.leader} leads <small>${view.leadsSinceWallMillis ? html`since ${moment(view.leadsSinceWallMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
+  const leads = view.leader === view.respondingMaster;
+  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${dated()}${leads ? html`${view.leader} leads <small>${view.timestamps.leaderSinceMillis ? html`since ${moment(view.timestamps.leaderSinceMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
       <p class="acts">${button('add-master', {})}</p></div>
     <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'If one more is lost, no switch can happen.'}</p>
     ${problems(view.problems)}

@@ -13,11 +13,11 @@ const STATES = {matches: ['', 'agrees'], differs: ['degraded', '▲ differs'], u
 const says = state => html`<span class="state ${STATES[state]?.[0]}">${STATES[state]?.[1] ?? state}</span>`;
 
 /** @param {any} server */
-const differences = server => server.differences.map(each => `${each.name}: wanted ${each.wanted}, served ${each.served}`).join('; ') || server.detail;
+const differences = server => server.differences.map(each => `${each.name}: wanted ${each.desired}, served ${each.served}`).join('; ') || server.detail;
 
 /** The names of one group. @param {any} names */
-export const groupNames = names => names.wanted.length
-  ? html`${table('Names', ['Name', '~Leads to', '#TTL'], names.wanted.map(name => [name.name, name.addresses.join(', ') || 'nowhere', `${name.ttlSeconds} s`]))}
+export const groupNames = names => names.desired.length
+  ? html`${table('Names', ['Name', '~Leads to', '#TTL'], names.desired.map(name => [name.name, name.addresses.join(', ') || 'nowhere', `${name.ttlSeconds} s`]))}
     <ul class="plain">${names.servers.map(server => html`<li>${server.server} ${says(server.state)} ${differences(server)}</li>`)}</ul>`
   : html`<p class="soft">${names.state === 'none' ? 'The arbiter keeps no names for it.' : 'Only a leader knows them.'}</p>`;
 
@@ -28,7 +28,7 @@ async function readNow() {
   draw();
   try {
     const response = await request('/v1/dns?read=now', undefined, READ_LIMIT_MILLIS);
-    reading = response.ok ? '' : (await response.json()).sentence;
+    reading = response.ok ? '' : (await response.json()).message;
   } catch {
     reading = 'No master answers.';
   }
@@ -37,11 +37,11 @@ async function readNow() {
 
 /** Each server, by the worst that was read there. @param {any[]} groups */
 function servers(groups) {
-  const readings = Map.groupBy(groups.flatMap(group => group.names.servers), server => server.server);
+  const readings = Map.groupBy(groups.flatMap(group => group.dns.servers), server => server.server);
   return table('Authoritative servers', ['Server', 'Says', '#Groups that differ', 'Oldest reading (UTC)', '~Detail'], [...readings].map(([server, all]) => {
     const wrong = all.filter(each => each.state !== 'matches');
     const worst = wrong.find(each => each.state === 'unreachable') ?? wrong[0];
-    return [server, says(worst?.state ?? 'matches'), wrong.length, moment(Math.min(...all.map(each => each.readWallMillis ?? 0))), worst ? differences(worst) : ''];
+    return [server, says(worst?.state ?? 'matches'), wrong.length, moment(Math.min(...all.map(each => each.readAtMillis ?? 0))), worst ? differences(worst) : ''];
   }));
 }
 
@@ -57,16 +57,16 @@ export function names() {
   if (!view) return waiting(asked, 'the names');
   if (!view.zone) return html`<h1>The arbiter keeps no DNS zone</h1><p>Clients find the primary by the Sentinel port or a load balancer. <code>dns:</code> in the masters' settings begins one.</p>`;
   if (!picture().data?.leader) return html`<h1>Only a leader knows what the DNS shows</h1><p>The names stay as they were published last.</p>`;
-  const pending = group => group.names.state === 'pending';
+  const pending = group => group.dns.state === 'pending';
   const behind = view.groups.filter(pending).length;
-  const all = [...view.groups].sort((a, b) => Number(pending(b)) - Number(pending(a))).flatMap(group => group.names.wanted.map(name => ({group, name})));
+  const all = [...view.groups].sort((a, b) => Number(pending(b)) - Number(pending(a))).flatMap(group => group.dns.desired.map(name => ({group, name})));
   const found = all.filter(({group, name}) => `${group.group} ${name.name} ${name.addresses}`.toLowerCase().includes(given('find').toLowerCase()));
-  return html`<h1 class=${behind ? 'degraded' : ''}>${dated()}${behind ? `The names of ${count(behind, 'group')} aren't served everywhere yet` : all.length || view.records.length ? 'Every server shows every name' : 'There are no names yet'} <small>${view.zone}, ${view.kept}</small></h1>
+  return html`<h1 class=${behind ? 'degraded' : ''}>${dated()}${behind ? `The names of ${count(behind, 'group')} aren't served everywhere yet` : all.length || view.records.length ? 'Every server shows every name' : 'There are no names yet'} <small>${view.zone}, ${view.description}</small></h1>
     <p class="acts"><button ?disabled=${unreliable()} @click=${readNow}>Read now</button> ${button('repair-dns', {})}${button('set-records', {})} <span role="status">${reading}</span></p>
     ${all.length ? servers(view.groups) : nothing}
     ${view.records.length ? html`<h2>Records by hand</h2>${table('Records by hand', ['Name', 'Type', 'Region', '~Values', '#TTL', 'Acts'], view.records.map(byHand))}` : nothing}
     ${all.length ? html`${filter('Filter by group, name, address', found.length, all.length)}
       ${table('Names', ['Name', 'Group', '~Leads to', '#TTL', '#Epoch', 'State'], found.slice(0, MOST_ROWS).map(({group, name}) => [name.name, groupLink(group.group), name.addresses.join(', ') || 'nowhere',
-        `${name.ttlSeconds} s`, group.names.epoch, pending(group) ? html`<span class="state degraded" title=${group.names.detail}>▲ pending</span>` : group.names.state]))}
+        `${name.ttlSeconds} s`, group.dns.epoch, pending(group) ? html`<span class="state degraded" title=${group.dns.detail}>▲ pending</span>` : group.dns.state]))}
       ${leftOut(found.length, 'the filter finds them')}` : nothing}`;
 }

@@ -23,41 +23,41 @@ const share = (some, all) => !some ? 'No group' : some === all ? 'Every group' :
 
 /** @param {string} title @param {any[]} lines @param {(name: string) => any} show */
 const availability = (title, lines, show) => html`<h2>${title}</h2>${table(title, ['Name', '#Without writes', '#Time with writes', '#Nines', '#Failures', '#Planned', '#Longest'],
-  lines.map(line => [show(line.name), bounded(line.downMillis, line.lowerBound), `${(Math.floor(line.availability * 1e7) / 1e5).toFixed(5)} %`, nines(line.availability), line.failures, line.planned, span(line.longestMillis)]))}`;
+  lines.map(line => [show(line.name), bounded(line.downMillis, line.lowerBound), `${(Math.floor(line.availability * 1e7) / 1e5).toFixed(5)} %`, nines(line.availability), line.failures, line.switchovers, span(line.maxMillis)]))}`;
 
 /** How available groups were. */
 export function reports() {
   const days = DAYS.find(each => String(each) === given('days')) ?? 30;
   const status = picture().data;
   if (!status) return waiting(picture(), 'the report');
-  const asked = answer(`/v1/report?since=${Math.floor(status.wallMillis / STEP_MILLIS) * STEP_MILLIS - days * DAY_MILLIS}`, 60_000);
+  const asked = answer(`/v1/report?since=${Math.floor(status.timestampMillis / STEP_MILLIS) * STEP_MILLIS - days * DAY_MILLIS}`, 60_000);
   if (!asked.data) return waiting(asked, 'the report');
   const {groups, sites, outages, phases, fromMillis} = asked.data;
   const worst = groups.filter(group => group.downMillis).sort((a, b) => a.availability - b.availability);
   const failures = groups.reduce((sum, line) => sum + line.failures, 0);
   const rows = () => [['kind', 'name', 'availability', 'observed_ms', 'down_ms', 'failures', 'planned', 'longest_ms'], ...Object.entries({site: sites, group: groups})
-    .flatMap(([kind, lines]) => lines.map(line => [kind, line.name, line.availability, line.observedMillis, line.downMillis, line.failures, line.planned, line.longestMillis]))];
+    .flatMap(([kind, lines]) => lines.map(line => [kind, line.name, line.availability, line.observedMillis, line.downMillis, line.failures, line.switchovers, line.maxMillis]))];
   return html`<div class="title"><h1>${failures ? count(failures, 'failure') : 'No failure'} in ${period(days)} ${fromMillis && groups.length ? html`<small>the log counts from ${moment(fromMillis, 'day')} UTC</small>` : nothing}</h1>
       <p class="acts">${DAYS.map(each => html`<a class="choice" aria-current=${each === days ? 'true' : nothing} href="/console/reports?days=${each}">${period(each)}</a>`)} ${saveButton('CSV', 'availability.csv', () => csv(rows()))}</p></div>
     ${groups.length ? html`<p class="summary">${share(groups.length - worst.length, groups.length)} took writes all the time.</p>` : nothing}
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
     ${worst.length ? availability('Groups, the worst first', worst.slice(0, MOST_ROWS), groupLink) : nothing}${leftOut(worst.length, 'the CSV has all')}
     ${outages.length ? html`<h2>Times without writes</h2>${table('Outages', ['Began (UTC)', 'Group', ...OUTAGE_HEADS, 'Switch', 'By', '~Why'], outages.slice(0, MOST_ROWS).map(one => [
-      moment(one.outage.startedAtMillis, 'day'), one.group, ...outageCells(one), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>${one.over ? '' : ', ongoing'}`, one.by, one.cause]), true)}` : nothing}
+      moment(one.outage.startedAtMillis, 'day'), one.group, ...outageCells(one), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${course(one)}</a>${one.ended ? '' : ', ongoing'}`, one.actor, one.cause]), true)}` : nothing}
     ${leftOut(outages.length, 'hactl report')}
     ${phases.length ? html`<h2>Where the time of switches went</h2>${table('Phases', ['Phase', '#Switches', '#Median', '#Longest'],
-      phases.toSorted((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name)).map(phase => [PHASES[phase.name] ?? phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.longestMillis)]))}` : nothing}`;
+      phases.toSorted((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name)).map(phase => [PHASES[phase.name] ?? phase.name.replaceAll('_', ' '), phase.count, span(phase.medianMillis), span(phase.maxMillis)]))}` : nothing}`;
 }
 
 /** When each group last proved that another member can take over. */
 export function drills() {
   const status = picture().data;
   if (!status) return waiting(picture(), 'the proofs');
-  const all = status.groups.filter(group => group.epoch).sort((a, b) => (a.proved?.wallMillis ?? 0) - (b.proved?.wallMillis ?? 0));
+  const all = status.groups.filter(group => group.epoch).sort((a, b) => (a.lastSuccessfulSwitch?.timestampMillis ?? 0) - (b.lastSuccessfulSwitch?.timestampMillis ?? 0));
   if (!all.length) return html`<h1>No group is adopted yet</h1><p>A drill proves that a group can switch.</p>`;
-  const never = all.filter(group => !group.proved).length;
+  const never = all.filter(group => !group.lastSuccessfulSwitch).length;
   const found = all.filter(group => group.name.toLowerCase().includes(given('find').toLowerCase()));
-  const row = ({name, epoch, proved, drills: allowed}) => [groupLink(name), proved ? ago(proved.wallMillis, status.wallMillis) : html`<span class="state degraded">▲ never</span>`,
+  const row = ({name, epoch, lastSuccessfulSwitch: proved, policy: {drills: allowed}}) => [groupLink(name), proved ? ago(proved.timestampMillis, status.timestampMillis) : html`<span class="state degraded">▲ never</span>`,
     ...outageCells(proved ?? {}), proved ? html`<a href=${groupPath(name, 'switches', proved.epoch)}>${course(proved)}</a>` : '–',
     !proved ? '–' : proved.drill ? 'a drill' : proved.kind === 'switchover' ? 'a planned switch' : 'in earnest', allowed,
     html`${allowed === 'none' ? nothing : button('drill', {group: name})}${allowed === 'kill' ? button('drill-kill', {group: name, epoch}) : nothing}`];

@@ -15,7 +15,7 @@ export function sitePlan(site, state) {
   const [able, stay] = [all.filter(move => !move.problem), all.filter(move => move.problem)];
   if (!all.length) return html`<p class="summary">No group has to be moved.</p>`;
   const moved = new Set(able.map(move => move.group));
-  const before = (picture().data?.groups ?? []).filter(group => moved.has(group.name) && group.proved?.kind === 'switchover').map(group => group.proved.outage.totalMillis);
+  const before = (picture().data?.groups ?? []).filter(group => moved.has(group.name) && group.lastSuccessfulSwitch?.kind === 'switchover').map(group => group.lastSuccessfulSwitch.outage.totalMillis);
   const first = able.filter(move => move.priority === able[0].priority);
   return html`<ul class="plain plan">
     <li><b>${count(able.length, 'group')} would move</b>${able.length ? ': ' : ''}${[...Map.groupBy(able, move => move.toSite)].map(([to, moves]) => `${moves.length} to ${to}`).join(', ')}</li>
@@ -25,7 +25,7 @@ export function sitePlan(site, state) {
 }
 
 /** The groups of which no member in this site is heard. @param {string} site */
-const silent = site => picture().data?.groups.filter(group => group.silentSites.includes(site)).length ?? 0;
+const silent = site => picture().data?.groups.filter(group => group.health.unreachableSites.includes(site)).length ?? 0;
 
 /** Every data centre. */
 export function sites() {
@@ -33,7 +33,7 @@ export function sites() {
   if (!status) return waiting(picture(), 'the sites');
   if (!status.sites.length) return html`<h1>No site is known yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
   const unwell = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
-  const ailing = site => status.groups.flatMap(group => group.unwellSites).filter(name => name === site.name).length;
+  const ailing = site => status.groups.flatMap(group => group.health.unhealthySites).filter(name => name === site.name).length;
   const unheard = status.sites.filter(site => silent(site.name)).map(site => site.name);
   return html`<h1 class=${unheard.length ? 'degraded' : ''}>${dated()}${unheard.length ? `Members in ${unheard.join(' and ')} aren't heard` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} heard`}</h1>
     ${table('Sites', ['Site', '#Primaries', '#Members', '#Members unwell', '#Primaries with problems', '#Groups not heard there', 'State', 'Acts'], status.sites.map(site => [
@@ -57,8 +57,8 @@ export function site(name) {
   const unheard = silent(name);
   return html`<p class="crumbs"><a href="/console/sites">Sites</a> / ${name}</p>
     <h1 class=${unheard ? 'degraded' : ''}>${dated()}${name} has ${count(moves.length - left, 'primary', 'primaries')} <small>${unheard ? `▲ ${count(unheard, 'group')} with no member heard there` : ''}</small></h1>
-    ${pause ? html`<p class="summary">‖ Paused by ${pause.by} since ${moment(pause.wallMillis, 'day')}: ${pause.reason}</p>` : nothing}
-    ${evacuation ? html`<p class="summary">${!back && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.by} since ${moment(evacuation.wallMillis, 'day')}: ${evacuation.reason}</p>
+    ${pause ? html`<p class="summary">‖ Paused by ${pause.actor} since ${moment(pause.timestampMillis, 'day')}: ${pause.reason}</p>` : nothing}
+    ${evacuation ? html`<p class="summary">${!back && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.actor} since ${moment(evacuation.timestampMillis, 'day')}: ${evacuation.reason}</p>
       <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${having('moving')} on the move</p>
       <p class="soft">It goes on when you leave this page.</p>` : html`<h2>An evacuation, if it began now</h2>${sitePlan(asked.data, 'here')}`}
     <p class="acts">${['leaving', 'returning'].includes(evacuation?.stage) ? atOnce('stop-evacuation', about, 'stopped in the console') : button('evacuate', about)}

@@ -16,17 +16,17 @@ const LONGEST_SHARE = 0.75;
 
 /** The phases as the leader measured them, or else the times between the log's entries. @param {any} one @param {any} now the group, while the switch runs */
 function bars(one, now) {
-  const since = ms => Math.max(0, ms - one.events[0].wallMillis);
+  const since = ms => Math.max(0, ms - one.events[0].timestampMillis);
   const steps = one.events.filter(event => event.kind !== 'note');
   const all = one.timeline?.length
     ? one.timeline.map(phase => ({...phase, name: PHASES[phase.name] ?? phase.name}))
-    : steps.slice(1).map((event, i) => ({name: event.kind.replaceAll('-', ' '), fromMillis: since(steps[i].wallMillis), toMillis: since(event.wallMillis)}));
+    : steps.slice(1).map((event, i) => ({name: event.kind.replaceAll('-', ' '), fromMillis: since(steps[i].timestampMillis), toMillis: since(event.timestampMillis)}));
   const end = all.at(-1)?.toMillis ?? 0;
   if (now) all.push({name: `➜ ${now.phase}`, fromMillis: end, toMillis: end + now.phaseMillis});
   if (one.outage?.detectionMillis == null) return all;
   // A switch that supersedes another begins later than the end of detection.
   const detected = one.outage.detectionMillis;
-  const began = Math.max(detected, one.startedWallMillis - one.outage.startedAtMillis);
+  const began = Math.max(detected, one.startedAtMillis - one.outage.startedAtMillis);
   return [{name: 'detection', fromMillis: 0, toMillis: detected}, ...began > detected ? [{name: 'earlier attempts', fromMillis: detected, toMillis: began}] : [],
     ...all.map(bar => ({name: bar.name, fromMillis: began + bar.fromMillis, toMillis: began + bar.toMillis}))];
 }
@@ -51,15 +51,15 @@ function timeline(all) {
 }
 
 /** @param {any} one */
-const ending = one => `${one.kind}${one.drill ? ' (drill)' : ''}, ${one.outcome}`;
+const ending = one => `${one.kind}${one.origin.drill ? ' (drill)' : ''}, ${one.outcome}`;
 
 /** @param {any} one */
 const outage = ({outage, outcome}) => !outage ? '' : outage.totalMillis != null ? `${outageText(outage)}. `
   : `No writes since ${iso(outage.startedAtMillis).slice(11, 19)} UTC${outage.lowerBound ? ' or earlier' : ''}${outcome === 'superseded' ? '; a later switch continues this outage' : ''}. `;
 
 /** What can be read out on a call. @param {any} one */
-const sentence = one => `${outage(one)}${course(one)}${one.outcome === 'completed' ? '' : ` (${one.outcome})`}, because: ${one.cause}.`
-  + (one.dataLossAccepted ? ' An operator accepted that acknowledged writes may be lost.' : '') + (one.proof ? ` Acknowledged writes: ${one.proof}.` : '');
+const sentence = one => `${outage(one)}${course(one)}${one.outcome === 'completed' ? '' : ` (${one.outcome})`}, because: ${one.origin.cause}.`
+  + (one.safety.dataLossAccepted ? ' An operator accepted that acknowledged writes may be lost.' : '') + (one.safety.proof ? ` Acknowledged writes: ${one.safety.proof}.` : '');
 
 /** What people and servers have said is text in a ticket, whatever is in it. @param {string} text */
 const plain = text => text.replace(/\s+/g, ' ').replace(/[\\`*_[\]<>!|@#]/g, '\\$&');
@@ -67,14 +67,14 @@ const plain = text => text.replace(/\s+/g, ' ').replace(/[\\`*_[\]<>!|@#]/g, '\\
 /** For a ticket. @param {any} one */
 const markdown = one => [
   `**${plain(one.group)}, switch ${one.epoch}** (${ending(one)})`, '', plain(sentence(one)), '',
-  `- When: ${iso(one.startedWallMillis)}`, `- Decided by: ${plain(one.by)}`, `- DNS: ${one.names}`,
+  `- When: ${iso(one.startedAtMillis)}`, `- Decided by: ${plain(one.origin.actor)}`, `- DNS: ${one.dns}`,
   ...Object.entries(one.evidence).map(([member, was]) => `- Seen of ${plain(member)}: ${plain(was)}`), '',
   '| time | step | what happened | log index |', '| --- | --- | --- | --- |',
-  ...one.events.map(event => `| ${iso(event.wallMillis)} | ${event.kind} | ${plain(said(event))} | ${event.index} |`), '',
+  ...one.events.map(event => `| ${iso(event.timestampMillis)} | ${event.kind} | ${plain(said(event))} | ${event.index} |`), '',
   address()].join('\n');
 
 /** @param {any} event */
-const said = event => event.kind === 'note' ? `${event.by}: ${event.text}` : event.text;
+const said = event => event.kind === 'note' ? `${event.actor}: ${event.message}` : event.message;
 
 /** @param {string} group @param {string} epoch */
 export function oneSwitch(group, epoch) {
@@ -93,15 +93,15 @@ export function oneSwitch(group, epoch) {
     <p class="crumbs">${groupLink(group)} / switch ${epoch}</p>
     <h1>${course(one)}${one.outage?.totalMillis == null ? '' : `: ${withoutWrites(one)} without writes`} <small>${ending(one)}</small></h1>
     <p class="summary">${sentence(one)}</p>
-    ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.proved ? ` The previous switch: ${outageText(line.proved.outage)}.` : ''}</p>` : nothing}
-    <dl><dt>When</dt><dd>${moment(one.startedWallMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.by}</dd><dt>DNS</dt><dd>${one.names}${one.outage?.dnsDelayMillis ? `, confirmed ${span(one.outage.dnsDelayMillis)} after writes resumed` : ''}</dd></dl>
+    ${running ? html`<p class="summary state switching">➜ ${running.phaseDetail}${line.lastSuccessfulSwitch ? ` The previous switch: ${outageText(line.lastSuccessfulSwitch.outage)}.` : ''}</p>` : nothing}
+    <dl><dt>When</dt><dd>${moment(one.startedAtMillis, 'day')} UTC</dd><dt>Decided by</dt><dd>${one.origin.actor}</dd><dt>DNS</dt><dd>${one.dns}${one.outage?.dnsDelayMillis ? `, confirmed ${span(one.outage.dnsDelayMillis)} after writes resumed` : ''}</dd></dl>
     <p class="acts">${copyButton('Copy as Markdown', () => markdown(one))} ${line ? button('note', about) : nothing}
       ${why?.problems.some(each => each.code === 'FAILOVER_COOLDOWN') ? button('ack', about) : nothing}${links({group})}</p>
     ${timeline(bars(one, running))}
     ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. That time is not part of the write pause.</p>` : nothing}
     <div class="two">
       ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence), true)}</section>` : nothing}
-      ${now?.names.wanted.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.names)}</section>` : nothing}</div>
+      ${now?.dns.desired.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.dns)}</section>` : nothing}</div>
     <h2>Steps, hooks and notes</h2>${table('Steps', ['Time', '#After', 'Step', '~What happened', '#Log index'],
-      one.events.map(event => [moment(event.wallMillis, 'fine'), span(event.wallMillis - one.events[0].wallMillis), event.kind, said(event), event.index]), true)}`;
+      one.events.map(event => [moment(event.timestampMillis, 'fine'), span(event.timestampMillis - one.events[0].timestampMillis), event.kind, said(event), event.index]), true)}`;
 }

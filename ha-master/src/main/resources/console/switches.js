@@ -16,15 +16,15 @@ const STORM = {least: 5, gapMillis: 2_000};
 const HEADS = ['When (UTC)', 'Group', ...OUTAGE_HEADS, 'From', 'To', 'How', 'DNS', 'By', '~Why'];
 
 /** @param {string} title @param {any[]} all */
-const list = (title, all) => table(title, HEADS, all.map(one => [moment(one.startedWallMillis, 'day'), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>`,
-  ...outageCells(one), one.from || '–', one.to || '?', one.drill ? `${one.kind} (drill)` : one.kind, one.names, one.by, one.cause]), true);
+const list = (title, all) => table(title, HEADS, all.map(one => [moment(one.startedAtMillis, 'day'), html`<a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>`,
+  ...outageCells(one), one.from || '–', one.to || '?', one.origin.drill ? `${one.kind} (drill)` : one.kind, one.dns, one.origin.actor, one.origin.cause]), true);
 
 /** Cuts the log into storms, and the stretches between them. @param {any[]} all newest first */
 function stretches(all) {
   const runs = [];
   for (const one of all) {
     const last = runs.at(-1)?.at(-1);
-    last && last.kind === one.kind && last.startedWallMillis - one.startedWallMillis <= STORM.gapMillis ? runs.at(-1).push(one) : runs.push([one]);
+    last && last.kind === one.kind && last.startedAtMillis - one.startedAtMillis <= STORM.gapMillis ? runs.at(-1).push(one) : runs.push([one]);
   }
   const parts = [];
   for (const run of runs) {
@@ -39,8 +39,8 @@ function storm(all) {
   const first = all.at(-1);
   const worst = all.map(one => one.outage).filter(outage => outage?.totalMillis != null).sort((a, b) => b.totalMillis - a.totalMillis)[0];
   const open = all.filter(one => one.outcome === 'under-way').length;
-  const sites = [...new Set(all.map(one => one.site))];
-  return html`<details class="storm"><summary>${moment(first.startedWallMillis, 'day')} · ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)}${worst ? `, the worst ${outageText(worst)}` : ''}${open ? `, ${open} under way` : ''}</summary>
+  const sites = [...new Set(all.map(one => one.origin.site))];
+  return html`<details class="storm"><summary>${moment(first.startedAtMillis, 'day')} · ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)}${worst ? `, the worst ${outageText(worst)}` : ''}${open ? `, ${open} under way` : ''}</summary>
     ${list(`Storm at log index ${first.events[0].index}`, all)}</details>`;
 }
 
@@ -53,20 +53,20 @@ export function switches() {
   for (const name in FILTERS) if (given(name)) query.set(name, given(name));
   for (const name in TIMES) if (Date.parse(`${given(name)}Z`) > 0) query.set(name, String(Date.parse(`${given(name)}Z`)));
   const asked = answer(`/v1/log?${query}`, 3_000);
-  const {switches: all = [], events = [], more, cutWallMillis} = asked.data ?? {};
+  const {switches: all = [], events = [], hasMore, truncatedAtMillis} = asked.data ?? {};
   const failovers = all.filter(one => one.kind === 'failover').length;
   const others = all.filter(one => one.kind !== 'adoption').length - failovers;
   const made = [failovers && count(failovers, 'failover'), others && count(others, `${failovers ? 'other ' : ''}switch`, `${failovers ? 'other ' : ''}switches`)].filter(Boolean).join(' and ');
   const box = (name, title, type) => html`<label>${title} <input type=${type} .value=${given(name)} @change=${event => give(name, event.target.value.trim())}></label>`;
   const rows = () => [['began', 'group', 'outage_ms', 'detection_ms', 'failover_ms', 'lower_bound', 'epoch', 'from', 'to', 'kind', 'outcome', 'dns', 'by', 'cause'],
-    ...all.map(one => [iso(one.startedWallMillis), one.group, ...['totalMillis', 'detectionMillis', 'failoverMillis', 'lowerBound'].map(part => one.outage?.[part] ?? ''),
-      one.epoch, one.from, one.to, one.kind, one.outcome, one.names, one.by, one.cause])];
-  return html`<div class="title"><h1>${!asked.data ? 'Switches' : `${more && made ? 'The newest ' : ''}${made || 'No switch'}`}
-      ${cutWallMillis && !more ? html`<small>since ${moment(cutWallMillis, 'day')} UTC; <a href=${earlier(cutWallMillis)}>read an hour further back</a></small>` : nothing}</h1>
+    ...all.map(one => [iso(one.startedAtMillis), one.group, ...['totalMillis', 'detectionMillis', 'failoverMillis', 'lowerBound'].map(part => one.outage?.[part] ?? ''),
+      one.epoch, one.from, one.to, one.kind, one.outcome, one.dns, one.origin.actor, one.origin.cause])];
+  return html`<div class="title"><h1>${!asked.data ? 'Switches' : `${hasMore && made ? 'The newest ' : ''}${made || 'No switch'}`}
+      ${truncatedAtMillis && !hasMore ? html`<small>since ${moment(truncatedAtMillis, 'day')} UTC; <a href=${earlier(truncatedAtMillis)}>read an hour further back</a></small>` : nothing}</h1>
       <p class="acts">${saveButton('CSV', 'switches.csv', () => csv(rows()))} ${saveButton('JSON', 'switches.json', () => JSON.stringify(all, null, 2))}</p></div>
     <p class="filter many">${Object.entries(FILTERS).map(([name, title]) => box(name, title, 'search'))}${Object.entries(TIMES).map(([name, title]) => box(name, title, 'datetime-local'))}</p>
     ${asked.error ? html`<p role="alert">${asked.error}</p>` : nothing}
     ${stretches(all).map(part => part.storm ? storm(part.all) : list(`Switches from log index ${part.all.at(-1).events[0].index}`, part.all))}
     ${events.length ? html`<h2>The last other decisions and acts</h2>${table('Other decisions', ['When (UTC)', 'Group', 'What', 'By', '~Said'],
-      events.slice(0, MOST_EVENTS).map(event => [moment(event.wallMillis, 'day'), event.group ? groupLink(event.group) : 'the fleet', event.kind, event.by, event.text]), true)}` : nothing}`;
+      events.slice(0, MOST_EVENTS).map(event => [moment(event.timestampMillis, 'day'), event.group ? groupLink(event.group) : 'the fleet', event.kind, event.actor, event.message]), true)}` : nothing}`;
 }

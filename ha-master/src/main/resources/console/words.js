@@ -26,9 +26,9 @@ export const rank = state => RANKS.indexOf(state);
 /** A number with its noun: 1 group, 2 groups. @param {number} many @param {string} one @param {string} [more] */
 export const count = (many, one, more = `${one}s`) => `${many} ${many === 1 ? one : more}`;
 
-/** A time span for people. @param {number} ms negative where it isn't known */
+/** A time span for people. @param {number | null} ms null if unknown */
 export function span(ms) {
-  if (ms < 0) return '–';
+  if (ms == null || ms < 0) return '–';
   if (ms < 1 && ms > 0) return `${ms.toFixed(1)} ms`;
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < 100_000) return `${(ms / 1_000).toFixed(1)} s`;

@@ -175,7 +175,7 @@ final class AdminClient {
             case "timeout" -> ExitCode.INCOMPLETE;
             default -> ExitCode.REJECTED;
         };
-        String message = code == ExitCode.NOT_ALLOWED ? "not allowed: " + error.sentence() : error.sentence();
+        String message = code == ExitCode.NOT_ALLOWED ? "not allowed: " + error.message() : error.message();
         throw new CliException(code, message, response.body());
     }
 
@@ -258,7 +258,7 @@ final class AdminClient {
                 throw new CliException(
                         ExitCode.NO_LEADER,
                         (error.leader() == null
-                                        ? error.sentence()
+                                        ? error.message()
                                         : "the leader " + error.leader()
                                                 + (responded.contains(parseLeader(error.leader()))
                                                         ? " responds, but is not acting as the leader"

@@ -32,7 +32,7 @@ final class AgentFiles {
             throws CliException {
         Map<String, Integer> agentsPerHost = new TreeMap<>();
         for (ImportedGroup group : groups) {
-            for (String address : group.expected().members()) {
+            for (String address : group.registration().members()) {
                 HostPort server = HostPort.parse(address);
                 int agentNumber = agentsPerHost.merge(server.host(), 1, Integer::sum);
                 String member = memberName(server);

@@ -39,7 +39,7 @@ final class ApplyCommand extends AwaitSwitchCommand {
             throw invalidPlan("epoch: " + plan.get("epoch") + " (must be the group's epoch when it was planned)");
         }
         if (!Boolean.TRUE.equals(plan.get("accepted"))) {
-            throw invalidPlan("the planned " + kind + " would have been refused then: " + plan.get("sentence")
+            throw invalidPlan("the planned " + kind + " would have been refused then: " + plan.get("message")
                     + " (make a new plan)");
         }
         String group = requireText(plan, "group");

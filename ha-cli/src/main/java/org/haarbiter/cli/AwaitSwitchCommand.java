@@ -93,11 +93,9 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                         ExitCode.INCOMPLETE,
                         promoted
                                 ? view.primary() + " takes writes, but DNS doesn't show it everywhere yet: "
-                                        + view.names().detail() + " (hactl group show " + group + ")"
+                                        + view.dns().detail() + " (hactl group show " + group + ")"
                                 : "accepted, but not complete after " + waitTimeoutSeconds + " s: "
-                                        + (view.stage().phaseDetail().isEmpty()
-                                                ? view.phase()
-                                                : view.stage().phaseDetail())
+                                        + (view.phaseDetail().isEmpty() ? view.phase() : view.phaseDetail())
                                         + " (hactl why "
                                         + group + ")");
             }
@@ -108,7 +106,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             throw new CliException(ExitCode.REJECTED, fetchAbortReason(client, group));
         }
         SwitchView switchView = fetchSwitch(client, group, view.epoch());
-        OutageView outage = switchView == null ? null : switchView.times().outage();
+        OutageView outage = switchView == null ? null : switchView.outage();
         String outageSummary = outage == null || outage.totalMillis() == null ? "" : OutageFormat.summary(outage);
         if (!isExpectedPrimary.test(view.primary())) {
             throw new CliException(
@@ -126,7 +124,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 out().println(outageSummary);
             }
             out().println(view.primary() + " takes writes under epoch " + view.epoch()
-                    + (view.names().state().equals("served") ? "; every DNS server shows it" : ""));
+                    + (view.dns().state().equals("served") ? "; every DNS server shows it" : ""));
             if (switchView != null && !switchView.safety().proof().isEmpty()) {
                 out().println(switchView.safety().proof());
             }
@@ -137,7 +135,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     private static String abortMessage(SwitchView switchView) {
         return switchView.events().stream()
                 .filter(e -> e.kind().equals("switch-abandoned"))
-                .map(EventView::text)
+                .map(EventView::message)
                 .reduce((earlier, last) -> last)
                 .orElse(switchView.outcome());
     }
@@ -148,7 +146,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 .events()
                 .stream()
                 .filter(e -> e.kind().equals("preparation-ended") || e.kind().equals("drill-ended"))
-                .map(EventView::text)
+                .map(EventView::message)
                 .findFirst()
                 .orElse("given up before it began (hactl log " + group + ")");
     }
@@ -157,7 +155,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
         // One that was given up while it was prepared has left the epoch as it was.
         return view.epoch() >= epoch - 1
                 && view.phase().equals("steady")
-                && !view.names().state().equals("pending");
+                && !view.dns().state().equals("pending");
     }
 
     private static @org.jspecify.annotations.Nullable SwitchView fetchSwitch(

@@ -54,7 +54,7 @@ final class BackupCommand extends ArbiterCommand {
                     "file", file,
                     "cluster", backup.cluster(),
                     "index", backup.index(),
-                    "wallMillis", backup.wallMillis(),
+                    "timestampMillis", backup.timestampMillis(),
                     "groups", backup.groups(),
                     "sha256", backup.sha256()))));
         } else {

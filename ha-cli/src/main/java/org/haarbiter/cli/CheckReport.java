@@ -33,7 +33,7 @@ record CheckReport(@Nullable Severity severity, List<Problem> problems, List<Gro
             return new GroupResult(
                     view.name(),
                     worst(view.problems()),
-                    readiness == null || !readiness.missing().isEmpty() ? List.of() : readiness.candidates(),
+                    readiness == null || !readiness.blocker().isEmpty() ? List.of() : readiness.candidates(),
                     view.problems());
         }
 

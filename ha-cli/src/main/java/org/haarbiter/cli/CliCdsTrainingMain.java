@@ -19,10 +19,10 @@ import java.util.List;
 import java.util.Map;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.GroupView;
-import org.haarbiter.common.api.Inline;
 import org.haarbiter.common.api.RecordReflection;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.WhyView;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs read-only commands against a built-in answer, and prints nothing. {@code archive-classes.sh} has the JVM record the classes
@@ -34,7 +34,7 @@ final class CliCdsTrainingMain {
              "groups": [{"name": "g", "state": "ok"}],
              "problems": [{"code": "CHECK_INCOMPLETE", "severity": "info", "message": "None.", "remedy": "None."}],
              "name": "g", "state": "ok", "members": [{"name": "a", "role": "primary", "state": "running"}],
-             "names": {"state": "served", "wanted": [], "servers": []},
+             "dns": {"state": "served"},
              "group": "g", "rules": [{"rule": "PAUSED", "verdict": "passes"}],
              "switches": [{"group": "g", "epoch": 2, "kind": "failover", "outcome": "completed",
                            "outage": {"totalMillis": 2, "detectionMillis": 1, "failoverMillis": 1},
@@ -103,10 +103,11 @@ final class CliCdsTrainingMain {
             node.forEach(element -> fillMissingFields(element, arguments[arguments.length - 1]));
         } else if (node instanceof ObjectNode object && type instanceof Class<?> view && view.isRecord()) {
             for (RecordComponent component : view.getRecordComponents()) {
-                if (Inline.class.isAssignableFrom(component.getType())) {
-                    fillMissingFields(object, component.getType());
-                } else if (object.has(component.getName())) {
+                if (object.has(component.getName())) {
                     fillMissingFields(object.get(component.getName()), component.getGenericType());
+                } else if (component.getType().isRecord()
+                        && !component.getAnnotatedType().isAnnotationPresent(Nullable.class)) {
+                    fillMissingFields(object.putObject(component.getName()), component.getType());
                 } else {
                     object.putPOJO(component.getName(), RecordReflection.defaultValue(component.getType()));
                 }

@@ -196,8 +196,8 @@ final class ConfirmAddressCommand extends MutatingCommand {
             if (result.accepted()) {
                 report.confirmed().add(name);
             } else {
-                report.rejected().put(name, result.sentence());
-                hactl().context().err().println("hactl: group '" + name + "' is unchanged: " + result.sentence());
+                report.rejected().put(name, result.message());
+                hactl().context().err().println("hactl: group '" + name + "' is unchanged: " + result.message());
             }
         }
     }

@@ -42,19 +42,19 @@ final class DnsCommand extends ArbiterCommand {
             out().println("These masters keep no DNS (section 'dns' of their settings).");
             return;
         }
-        out().println(printer.bold("Zone " + view.zone()) + ", kept by " + view.kept());
+        out().println(printer.bold("Zone " + view.zone()) + ", kept by " + view.description());
         printServers(view, printer);
         out().println();
         List<List<String>> rows = new ArrayList<>();
-        for (DnsView.GroupNames groupRecords : view.groups()) {
-            for (DnsNamesView.Name name : groupRecords.names().wanted()) {
+        for (DnsView.GroupDns groupRecords : view.groups()) {
+            for (DnsNamesView.Name name : groupRecords.dns().desired()) {
                 rows.add(List.of(
                         name.name(),
                         name.addresses().isEmpty() ? "-" : String.join(", ", name.addresses()),
                         name.ttlSeconds() + " s",
                         groupRecords.group(),
-                        Long.toString(groupRecords.names().epoch()),
-                        groupRecords.names().state() + (name.rule().isEmpty() ? "" : ", " + name.rule())));
+                        Long.toString(groupRecords.dns().epoch()),
+                        groupRecords.dns().state() + (name.rule().isEmpty() ? "" : ", " + name.rule())));
             }
         }
         for (DnsView.Records records : view.records()) {
@@ -71,8 +71,8 @@ final class DnsCommand extends ArbiterCommand {
 
     private void printServers(DnsView view, TablePrinter printer) {
         TreeMap<String, List<String>> errorsByServer = new TreeMap<>();
-        for (DnsView.GroupNames group : view.groups()) {
-            for (DnsNamesView.Server server : group.names().servers()) {
+        for (DnsView.GroupDns group : view.groups()) {
+            for (DnsNamesView.Server server : group.dns().servers()) {
                 List<String> messages = errorsByServer.computeIfAbsent(server.server(), s -> new ArrayList<>());
                 if (!server.state().equals("matches")) {
                     messages.add(group.group() + ": " + server.state() + ": " + server.detail());
@@ -103,18 +103,18 @@ final class DnsCommand extends ArbiterCommand {
     /** The differences between the servers' answers and the wanted names. */
     private static List<String> differences(DnsView view) {
         List<String> lines = new ArrayList<>();
-        for (DnsView.GroupNames group : view.groups()) {
-            for (DnsNamesView.Server server : group.names().servers()) {
+        for (DnsView.GroupDns group : view.groups()) {
+            for (DnsNamesView.Server server : group.dns().servers()) {
                 if (server.state().equals("unreachable")) {
                     lines.add(group.group() + "  " + server.server() + "  unreachable: " + server.detail());
                 }
                 for (DnsNamesView.Difference difference : server.differences()) {
                     lines.add(group.group() + "  " + server.server() + "  " + difference.name() + "  wanted: "
-                            + difference.wanted() + "  served: " + difference.served());
+                            + difference.desired() + "  served: " + difference.served());
                 }
             }
-            if (group.names().servers().isEmpty() && !group.names().detail().isEmpty()) {
-                lines.add(group.group() + "  " + group.names().detail());
+            if (group.dns().servers().isEmpty() && !group.dns().detail().isEmpty()) {
+                lines.add(group.group() + "  " + group.dns().detail());
             }
         }
         return lines;
@@ -173,7 +173,7 @@ final class DnsCommand extends ArbiterCommand {
                             "sent, and not served everywhere within " + waitSeconds + " s:\n"
                                     + String.join("\n", remaining));
                 }
-                sleep(POLL_MILLIS, result.sentence());
+                sleep(POLL_MILLIS, result.message());
                 remaining = fetchDifferences(client);
             }
             if (!hactl().isMachineOutput()) {

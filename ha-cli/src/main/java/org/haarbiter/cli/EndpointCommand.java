@@ -111,7 +111,7 @@ final class EndpointCommand extends ParentCommand {
                         printer.state(endpoint.health()),
                         TablePrinter.duration(Math.max(0, System.currentTimeMillis() - endpoint.sinceMillis())),
                         endpoint.served() ? "in" : "out",
-                        endpoint.byHand().isEmpty() ? "-" : endpoint.byHand(),
+                        endpoint.override().isEmpty() ? "-" : endpoint.override(),
                         percent(endpoint.sharePerMille()),
                         describeChecks(endpoint)));
             }
@@ -119,12 +119,12 @@ final class EndpointCommand extends ParentCommand {
                     List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "FOR", "DNS", "BY HAND", "SHARE", "CHECKERS"),
                     rows));
             for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
-                if (!endpoint.byHand().isEmpty()) {
-                    out().println(endpoint.name() + " is " + endpoint.byHand() + " by " + endpoint.by() + ": "
+                if (!endpoint.override().isEmpty()) {
+                    out().println(endpoint.name() + " is " + endpoint.override() + " by " + endpoint.actor() + ": "
                             + endpoint.reason());
                 }
-                for (EndpointGroupView.CheckResult checkResult : endpoint.findings()) {
-                    if (checkResult.says().equals("unhealthy")) {
+                for (EndpointGroupView.CheckResult checkResult : endpoint.checkResults()) {
+                    if (checkResult.result().equals("unhealthy")) {
                         out().println(endpoint.name() + ", as " + checkResult.master() + " finds it: "
                                 + checkResult.detail());
                     }
@@ -144,10 +144,10 @@ final class EndpointCommand extends ParentCommand {
         }
 
         private static String describeChecks(EndpointGroupView.EndpointView endpoint) {
-            return endpoint.findings().isEmpty()
+            return endpoint.checkResults().isEmpty()
                     ? "-"
-                    : endpoint.findings().stream()
-                            .map(checkResult -> checkResult.master() + " " + checkResult.says())
+                    : endpoint.checkResults().stream()
+                            .map(checkResult -> checkResult.master() + " " + checkResult.result())
                             .collect(Collectors.joining(", "));
         }
 

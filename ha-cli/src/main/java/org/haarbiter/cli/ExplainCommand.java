@@ -73,7 +73,7 @@ final class ExplainCommand extends HactlCommand {
         }
         out().println(hactl().printer().bold(entry.code()));
         out().println();
-        TroubleshootingGuide.plainText(entry.text()).forEach(out()::println);
+        TroubleshootingGuide.plainText(entry.description()).forEach(out()::println);
     }
 
     private static Entry find(List<Entry> entries, String input) throws CliException {

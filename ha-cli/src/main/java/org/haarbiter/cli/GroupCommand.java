@@ -10,6 +10,7 @@ import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.RegistrationView;
 import org.haarbiter.common.api.StatusView;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -51,11 +52,11 @@ final class GroupCommand extends ParentCommand {
                 TablePrinter.orDash(group.engine()),
                 group.state(),
                 TablePrinter.orDash(group.primary()),
-                TablePrinter.orDash(group.writer().primaryAddress()),
+                TablePrinter.orDash(group.primaryAddress()),
                 Long.toString(group.epoch()),
                 group.health().healthyMembers() + "/" + group.health().members(),
                 TablePrinter.duration(group.health().maxLagMillis()),
-                group.names());
+                group.dns());
     }
 
     @Command(name = "list", description = "One line a group.")
@@ -73,9 +74,9 @@ final class GroupCommand extends ParentCommand {
         private void print(List<GroupSummary> groups) {
             out().print(table(hactl().printer(), groups));
             for (GroupSummary group : groups) {
-                if (!group.awaited().isEmpty()) {
+                if (!group.pendingMembers().isEmpty()) {
                     out().println(group.name() + " is expected, and nothing is heard of the agents of "
-                            + String.join(", ", group.awaited())
+                            + String.join(", ", group.pendingMembers())
                             + " (start ha-agent beside these servers; hactl group show "
                             + group.name() + ")");
                 }
@@ -162,32 +163,34 @@ final class GroupCommand extends ParentCommand {
                     + (view.primary().isEmpty()
                             ? ""
                             : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
-                                    + view.promise().durability()));
+                                    + view.guarantees().durability()));
             new ProblemPrinter(hactl).print(view.problems());
-            RegistrationView expected = view.orders().expected();
+            RegistrationView expected = view.registration();
             if (expected != null) {
                 out.println("Expected:        " + expected.engine() + " at " + String.join(", ", expected.members())
-                        + ", to be " + expected.durability() + " (" + expected.by() + ": " + expected.reason() + ")");
+                        + ", to be " + expected.durability() + " (" + expected.actor() + ": " + expected.reason()
+                        + ")");
                 out.println("Missing agents:  "
-                        + (expected.awaited().isEmpty()
+                        + (expected.pendingMembers().isEmpty()
                                 ? "none"
-                                : String.join(", ", expected.awaited()) + " (start ha-agent beside these servers)"));
+                                : String.join(", ", expected.pendingMembers())
+                                        + " (start ha-agent beside these servers)"));
             }
             if (!view.phase().equals("steady") && !view.phase().equals("none")) {
                 out.println("Phase:           " + view.phase() + " for "
-                        + TablePrinter.duration(view.stage().phaseMillis()) + ": "
-                        + view.stage().phaseDetail());
+                        + TablePrinter.duration(view.phaseMillis()) + ": "
+                        + view.phaseDetail());
             }
-            StatusCommand.printScheduled(out, view.name(), view.orders().scheduled());
-            if (!view.promise().durability().isEmpty()) {
-                out.println("Acknowledgement: " + view.promise().acknowledgement() + " (wanted: "
-                        + view.promise().acknowledgersWanted() + ")");
+            StatusCommand.printScheduled(out, view.name(), view.scheduled());
+            if (!view.guarantees().durability().isEmpty()) {
+                out.println("Acknowledgement: " + view.guarantees().ackDescription() + " (wanted: "
+                        + view.guarantees().desiredAcks() + ")");
                 out.println("Without masters: "
-                        + (view.promise().peers().isEmpty()
+                        + (view.guarantees().peers().isEmpty()
                                 ? "the primary would be fenced"
                                 : "the primary goes on while the agents of "
-                                        + String.join(", ", view.promise().peers()) + " permit it"));
-                out.println("Agent lost:      " + view.promise().agentLost());
+                                        + String.join(", ", view.guarantees().peers()) + " permit it"));
+                out.println("Agent lost:      " + view.guarantees().agentLossProtection());
             }
             out.println();
             out.print(printer.table(
@@ -204,7 +207,7 @@ final class GroupCommand extends ParentCommand {
                             "HEARD",
                             "PERMISSION"),
                     view.members().stream()
-                            .map(member -> row(member, view.promise().unit()))
+                            .map(member -> row(member, view.guarantees().unit()))
                             .toList()));
             if (positions) {
                 out.println();
@@ -213,30 +216,28 @@ final class GroupCommand extends ParentCommand {
                                 + TablePrinter.orDash(member.replication().received()) + ", applied "
                                 + TablePrinter.orDash(member.replication().applied())));
             }
-            print(out, printer, view.names());
+            print(out, printer, view.dns());
         }
 
         private static List<String> row(MemberView member, String unit) {
+            Long lastSeenMillisAgo = member.agent().lastSeenMillisAgo();
+            Long leaseMillis = member.writes().leaseRemainingMillis();
             return List.of(
                     member.name(),
-                    TablePrinter.orDash(member.place().site()),
-                    TablePrinter.orDash(member.place().address()),
+                    TablePrinter.orDash(member.site()),
+                    TablePrinter.orDash(member.address()),
                     member.role(),
                     member.state(),
                     writeState(member),
                     TablePrinter.duration(member.replication().lagMillis()),
                     formatCount(member.replication().transactionsBehind(), unit),
                     formatCount(member.replication().transactionsToApply(), unit),
-                    member.agent().heardMillisAgo() < 0
-                            ? "never"
-                            : TablePrinter.duration(member.agent().heardMillisAgo()) + " ago",
-                    member.writes().leaseEndsMillis() > 0
-                            ? "ends in " + TablePrinter.duration(member.writes().leaseEndsMillis())
-                            : "-");
+                    lastSeenMillisAgo == null ? "never" : TablePrinter.duration(lastSeenMillisAgo) + " ago",
+                    leaseMillis != null && leaseMillis > 0 ? "ends in " + TablePrinter.duration(leaseMillis) : "-");
         }
 
-        private static String formatCount(long count, String unit) {
-            return count < 0
+        private static String formatCount(@Nullable Long count, String unit) {
+            return count == null
                     ? "-"
                     : count
                             + switch (unit) {
@@ -250,8 +251,8 @@ final class GroupCommand extends ParentCommand {
             if (member.state().equals("silent")) {
                 return "?";
             }
-            if (member.writes().openEpoch() > 0) {
-                return "open@" + member.writes().openEpoch();
+            if (member.writes().writableEpoch() > 0) {
+                return "open@" + member.writes().writableEpoch();
             }
             if (member.writes().writable()) {
                 return "WRITABLE";
@@ -271,7 +272,7 @@ final class GroupCommand extends ParentCommand {
             out.println();
             out.println("DNS: " + printer.state(names.state()) + ", epoch " + names.publishedEpoch()
                     + " on every server" + (names.detail().isEmpty() ? "" : ": " + names.detail()));
-            for (DnsNamesView.Name name : names.wanted()) {
+            for (DnsNamesView.Name name : names.desired()) {
                 out.println("  " + name.name() + " -> "
                         + (name.addresses().isEmpty() ? "(no address)" : String.join(", ", name.addresses())) + " (ttl "
                         + name.ttlSeconds() + " s)"

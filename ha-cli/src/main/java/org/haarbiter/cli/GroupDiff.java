@@ -57,9 +57,9 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                 diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();
-        if (desired.classes() != null) {
-            Map<String, TrafficClassSpec> before = byName(current.classes());
-            Map<String, TrafficClassSpec> after = byName(desired.classes());
+        if (desired.trafficClasses() != null) {
+            Map<String, TrafficClassSpec> before = byName(current.trafficClasses());
+            Map<String, TrafficClassSpec> after = byName(desired.trafficClasses());
             TreeSet<String> names = new TreeSet<>(before.keySet());
             names.addAll(after.keySet());
             for (String name : names) {

@@ -98,7 +98,8 @@ final class GroupFile {
         putIfNotNull(group, "priority", policy.priority());
         putIfNotNull(group, "drills", policy.drills());
         Map<String, Object> classes = new LinkedHashMap<>();
-        for (TrafficClassSpec spec : settings.classes() == null ? List.<TrafficClassSpec>of() : settings.classes()) {
+        for (TrafficClassSpec spec :
+                settings.trafficClasses() == null ? List.<TrafficClassSpec>of() : settings.trafficClasses()) {
             classes.put(
                     spec.name(),
                     spec.pins().isEmpty()

@@ -86,7 +86,6 @@ abstract class GroupFilesCommand extends ArbiterCommand {
     /** The current settings of a group. A group that isn't adopted has none, and counts as not found. */
     static GroupSettings fetchSettings(AdminClient client, String name) throws CliException {
         GroupSettings settings = client.read(client.get("/v1/groups/" + urlEncode(name)), GroupView.class)
-                .orders()
                 .settings();
         if (settings == null) {
             throw new CliException(
@@ -114,7 +113,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         for (AdminCommand command : commands) {
             CommandResponse response = submit(client, command);
             if (!response.result().accepted()) {
-                return response.result().sentence();
+                return response.result().message();
             }
         }
         return "";

@@ -6,6 +6,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.SwitchView;
 import picocli.CommandLine.Command;
@@ -39,17 +40,16 @@ final class GroupHistoryCommand extends ArbiterCommand {
             if (!finished || switchView.to().isEmpty()) {
                 continue;
             }
-            long start = switchView.times().startedWallMillis()
-                    + Math.max(0, switchView.times().durationMillis());
+            long start = switchView.startedAtMillis() + Objects.requireNonNullElse(switchView.durationMillis(), 0L);
             rows.add(List.of(
                     Instant.ofEpochMilli(start).atZone(ZoneId.systemDefault()).format(DATE_TIME),
                     switchView.to(),
                     Long.toString(switchView.epoch()),
                     TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " till now" : ""),
                     switchView.outcome().equals("abandoned") ? "stayed" : switchView.kind(),
-                    switchView.origin().by(),
+                    switchView.origin().actor(),
                     switchView.origin().cause()));
-            end = switchView.times().startedWallMillis();
+            end = switchView.startedAtMillis();
             isCurrent = false;
         }
         if (rows.isEmpty()) {
@@ -57,7 +57,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
             return;
         }
         out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "HOW", "BY", "WHY"), rows));
-        if (log.more()) {
+        if (log.hasMore()) {
             out().println("(there are older ones: hactl log " + log.group() + " --until DURATION)");
         }
     }

@@ -65,8 +65,7 @@ final class GroupMoveCommand extends MutatingCommand {
             throw new CliException(ExitCode.NOT_FOUND, "no group '" + group + "' that could move to " + to);
         }
         if (released) {
-            if (sources.values().stream()
-                    .noneMatch(view -> view.orders().keptBy().equals(to))) {
+            if (sources.values().stream().noneMatch(view -> view.ownerCluster().equals(to))) {
                 throw new CliException(
                         ExitCode.REJECTED,
                         "refused: group '" + group + "' is adopted nowhere, and wasn't released to " + to
@@ -98,8 +97,8 @@ final class GroupMoveCommand extends MutatingCommand {
     }
 
     private int move(String from, AdminClient source, GroupView view, AdminClient target) throws CliException {
-        GroupSettings settings = view.orders().settings();
-        if (settings == null || view.promise().positionKind().isEmpty()) {
+        GroupSettings settings = view.settings();
+        if (settings == null || view.guarantees().positionKind().isEmpty()) {
             throw new CliException(
                     ExitCode.REJECTED,
                     "refused: the masters of cluster " + from + " are too old for a move (upgrade them)");
@@ -109,12 +108,12 @@ final class GroupMoveCommand extends MutatingCommand {
         checkDns(from, fetchDns(source), fetchDns(target));
         sendToTarget(target, new AdminCommand.ReserveGroup(group, from, view.epoch(), user(), reason()));
         List<String> addresses =
-                view.members().stream().map(member -> member.place().address()).toList();
+                view.members().stream().map(member -> member.address()).toList();
         GroupRegistration expected =
-                new GroupRegistration(view.engine(), view.promise().positionKind(), addresses);
+                new GroupRegistration(view.engine(), view.guarantees().positionKind(), addresses);
         sendToTarget(target, new AdminCommand.RegisterGroup(group, expected, settings.policy(), user(), reason()));
         awaitAdoptable(target);
-        List<TrafficClassSpec> classes = settings.classes() == null ? List.of() : settings.classes();
+        List<TrafficClassSpec> classes = settings.trafficClasses() == null ? List.of() : settings.trafficClasses();
         CommandResult releaseResult;
         try {
             releaseResult = submit(source, release).result();
@@ -159,7 +158,7 @@ final class GroupMoveCommand extends MutatingCommand {
     /** Lets the new cluster take the released group over, and waits until it is well there. */
     @Override
     int run(AdminClient target) throws CliException {
-        if (!fetchGroup(target).orders().keptBy().isEmpty()) {
+        if (!fetchGroup(target).ownerCluster().isEmpty()) {
             send(target, new AdminCommand.TakeOverGroup(group, true, user(), reason()));
         }
         long deadline = deadline();
@@ -181,12 +180,12 @@ final class GroupMoveCommand extends MutatingCommand {
 
     /** Returns once the new cluster would adopt the group at once. Until then the old one keeps it. */
     private void awaitAdoptable(AdminClient target) throws CliException {
-        RegistrationView expected = fetchGroup(target).orders().expected();
-        if (expected != null && !expected.awaited().isEmpty()) {
+        RegistrationView expected = fetchGroup(target).registration();
+        if (expected != null && !expected.pendingMembers().isEmpty()) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
                     "group '" + group + "' is reserved in cluster " + to + ", which doesn't hear the agents of "
-                            + String.join(", ", expected.awaited()) + " yet. Add " + agentAddresses(target)
+                            + String.join(", ", expected.pendingMembers()) + " yet. Add " + agentAddresses(target)
                             + " to 'masters' in their settings, beside the old ones, reload them, and " + RETRY_HINT);
         }
         AdminCommand takeOver = new AdminCommand.TakeOverGroup(group, false, user(), reason());
@@ -212,7 +211,9 @@ final class GroupMoveCommand extends MutatingCommand {
 
     private static String describeDns(String cluster, DnsView dns) {
         return cluster
-                + (dns.zone().isEmpty() ? " has no zone" : " has " + dns.kept() + " with names " + dns.templates());
+                + (dns.zone().isEmpty()
+                        ? " has no zone"
+                        : " has " + dns.description() + " with names " + dns.templates());
     }
 
     private static DnsView fetchDns(AdminClient client) throws CliException {
@@ -237,7 +238,7 @@ final class GroupMoveCommand extends MutatingCommand {
 
     private static void requireAccepted(CommandResult result, String cluster) throws CliException {
         if (!result.accepted()) {
-            throw new CliException(ExitCode.REJECTED, "refused: " + cluster + ": " + result.sentence());
+            throw new CliException(ExitCode.REJECTED, "refused: " + cluster + ": " + result.message());
         }
     }
 

@@ -246,11 +246,11 @@ final class ImportCommand extends ParentCommand {
                             client,
                             new AdminCommand.RegisterGroup(
                                     group.name(),
-                                    group.expected(),
+                                    group.registration(),
                                     group.policy(),
                                     hactl().context().user(),
                                     reasonText));
-                    message = response.result().sentence();
+                    message = response.result().message();
                     accepted = response.result().accepted();
                 } else {
                     message = group.problems().get(0).message();
@@ -303,15 +303,15 @@ final class ImportCommand extends ParentCommand {
                         member.address(),
                         member.role(),
                         member.state(),
-                        member.priority() < 0
+                        member.priority() == null
                                 ? "-"
                                 : member.priority() == 0 ? "0 (never promoted)" : Long.toString(member.priority())));
             }
             out().print(printer.table(List.of("ADDRESS", "ROLE", "STATE", "PRIORITY"), rows));
             out().println("Sentinel's settings become:");
             group.settings()
-                    .forEach(setting ->
-                            out().println("  " + setting.setting() + " " + setting.value() + ": " + setting.here()));
+                    .forEach(setting -> out().println(
+                                    "  " + setting.setting() + " " + setting.value() + ": " + setting.replacement()));
             out().println("Group settings:");
             group.yaml().lines().forEach(line -> out().println("  " + line));
         }

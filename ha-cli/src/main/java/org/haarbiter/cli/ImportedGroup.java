@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param settings Sentinel's settings for the group, each with its replacement
  * @param profile the timing profile whose silence is nearest to Sentinel's {@code down-after-milliseconds}
  * @param importable whether the group can be announced to the masters; if not, the first problem says why
- * @param expected the group as the masters are to expect it
+ * @param registration the group as the masters are to expect it
  * @param policy the group's policy; a null field takes its value from the masters' section {@code redis}
  * @param problems worst first
  * @param removals the commands that make each Sentinel forget the group
@@ -34,7 +34,7 @@ record ImportedGroup(
         List<SettingMapping> settings,
         String profile,
         boolean importable,
-        GroupRegistration expected,
+        GroupRegistration registration,
         PolicyPatch policy,
         List<Problem> problems,
         List<String> removals) {
@@ -47,18 +47,22 @@ record ImportedGroup(
      * @param address the server's address
      * @param role {@code primary} or {@code replica}
      * @param state {@code up}, or Sentinel's words for what is wrong
-     * @param priority its {@code replica-priority}; 0: never promoted; -1 if it isn't known, as for a primary
+     * @param priority its {@code replica-priority}; 0: never promoted; null if it isn't known, as for a primary
      */
-    record SentinelMember(String address, String role, String state, long priority) {}
+    record SentinelMember(
+            String address,
+            String role,
+            String state,
+            @Nullable Long priority) {}
 
     /**
      * A setting of Sentinel.
      *
      * @param setting Sentinel's name for it
      * @param value the value that the Sentinel has
-     * @param here the setting's replacement in the arbiter, as a sentence
+     * @param replacement the setting's replacement in the arbiter, as a sentence
      */
-    record SettingMapping(String setting, String value, String here) {}
+    record SettingMapping(String setting, String value, String replacement) {}
 
     /** Copies the lists. */
     ImportedGroup {
@@ -81,13 +85,13 @@ record ImportedGroup(
             PolicyPatch policy) {
         Timing.Profile profile = nearestProfile(group.downAfterMillis());
         List<SentinelMember> members = new ArrayList<>();
-        members.add(new SentinelMember(group.primary().toString(), "primary", state(group.flags(), true), -1));
+        members.add(new SentinelMember(group.primary().toString(), "primary", state(group.flags(), true), null));
         for (SentinelMasterInfo.Replica replica : group.replicas()) {
             members.add(new SentinelMember(
                     replica.address().toString(),
                     "replica",
                     state(replica.flags(), replica.linkUp()),
-                    replica.priority()));
+                    replica.priority() < 0 ? null : replica.priority()));
         }
         List<Problem> blockers = blockers(group, allGroups);
         List<Problem> problems = new ArrayList<>(blockers);
@@ -335,10 +339,10 @@ record ImportedGroup(
     String yaml() {
         StringBuilder text = new StringBuilder();
         text.append("group: ").append(quoted(name)).append('\n');
-        text.append("engine: ").append(expected.engine()).append('\n');
+        text.append("engine: ").append(registration.engine()).append('\n');
         text.append("members: [");
         text.append(String.join(
-                ", ", expected.members().stream().map(ImportedGroup::quoted).toList()));
+                ", ", registration.members().stream().map(ImportedGroup::quoted).toList()));
         text.append("]\n");
         appendSetting(text, "durability", policy.durability());
         appendSetting(text, "max-lag-millis", policy.maxLagMillis());

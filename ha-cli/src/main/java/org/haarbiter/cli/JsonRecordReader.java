@@ -13,14 +13,12 @@ import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.haarbiter.common.api.Inline;
 import org.haarbiter.common.api.RecordReflection;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.TextSanitizer;
@@ -39,27 +37,11 @@ final class JsonRecordReader {
     /**
      * The fields of a record's JSON.
      *
-     * @param components by name, those of its {@link Inline} parts among them
+     * @param components by name
      * @param defaults the value of each field that is null in the JSON
      */
     private record Shape(
-            RecordFactory recordFactory, Map<String, Component> components, List<@Nullable Object> defaults) {}
-
-    /**
-     * Makes a record of the values of its fields.
-     *
-     * @param parts for each component, the maker of an {@link Inline} part, or null for a plain value
-     */
-    private record RecordFactory(Constructor<?> constructor, List<@Nullable RecordFactory> parts) {
-        Object create(Iterator<@Nullable Object> values) throws ReflectiveOperationException {
-            @Nullable Object[] arguments = new Object[parts.size()];
-            for (int i = 0; i < arguments.length; i++) {
-                RecordFactory part = parts.get(i);
-                arguments[i] = part == null ? values.next() : part.create(values);
-            }
-            return constructor.newInstance(arguments);
-        }
-    }
+            Constructor<?> constructor, Map<String, Component> components, List<@Nullable Object> defaults) {}
 
     private final JsonFactory jsonFactory = new JsonFactory();
     private final Map<Class<?>, Shape> shapes = new HashMap<>();
@@ -179,7 +161,7 @@ final class JsonRecordReader {
             throw new JsonParseException(parser, type.getSimpleName() + " lacks the fields " + missing);
         }
         try {
-            return shape.recordFactory().create(values.iterator());
+            return shape.constructor().newInstance(values.toArray());
         } catch (InvocationTargetException e) {
             throw new JsonParseException(parser, type.getSimpleName() + ": " + e.getCause(), e);
         } catch (ReflectiveOperationException e) {
@@ -195,27 +177,16 @@ final class JsonRecordReader {
     }
 
     private static Shape shape(Class<?> type) {
-        Map<String, Component> byName = new HashMap<>();
-        List<@Nullable Object> defaults = new ArrayList<>();
-        return new Shape(recordFactory(type, byName, defaults), byName, defaults);
-    }
-
-    private static RecordFactory recordFactory(
-            Class<?> type, Map<String, Component> byName, List<@Nullable Object> defaults) {
         RecordComponent[] components = type.getRecordComponents();
         if (components == null) {
             throw new IllegalArgumentException(type + " isn't a record");
         }
-        List<@Nullable RecordFactory> parts = new ArrayList<>();
+        Map<String, Component> byName = new HashMap<>();
+        List<@Nullable Object> defaults = new ArrayList<>();
         for (RecordComponent component : components) {
-            if (Inline.class.isAssignableFrom(component.getType())) {
-                parts.add(recordFactory(component.getType(), byName, defaults));
-            } else {
-                parts.add(null);
-                byName.put(component.getName(), new Component(defaults.size(), component.getGenericType()));
-                defaults.add(RecordReflection.defaultValue(component.getType()));
-            }
+            byName.put(component.getName(), new Component(defaults.size(), component.getGenericType()));
+            defaults.add(RecordReflection.defaultValue(component.getType()));
         }
-        return new RecordFactory(RecordReflection.canonicalConstructor(type), parts);
+        return new Shape(RecordReflection.canonicalConstructor(type), byName, defaults);
     }
 }

@@ -183,10 +183,10 @@ final class LogCommand extends ArbiterCommand {
     }
 
     private static String formatEvent(EventView event) {
-        return formatTime(event.wallMillis(), DATE_TIME) + "  "
+        return formatTime(event.timestampMillis(), DATE_TIME) + "  "
                 + (event.group().isEmpty() ? "the fleet" : event.group())
-                + (event.epoch() > 0 ? "@" + event.epoch() : "") + "  " + event.kind() + "  " + event.text() + "  ("
-                + event.by() + ")";
+                + (event.epoch() > 0 ? "@" + event.epoch() : "") + "  " + event.kind() + "  " + event.message() + "  ("
+                + event.actor() + ")";
     }
 
     private void print(AuditLogView log) throws CliException {
@@ -208,10 +208,10 @@ final class LogCommand extends ArbiterCommand {
         } else {
             printLines(log);
         }
-        if (log.more() && limit > 1) {
+        if (log.hasMore() && limit > 1) {
             out().println("(there are older ones: --limit N)");
-        } else if (log.cutWallMillis() > 0 && !log.more()) {
-            out().println("(the log was read back to " + formatTime(log.cutWallMillis(), DATE_TIME)
+        } else if (log.truncatedAtMillis() > 0 && !log.hasMore()) {
+            out().println("(the log was read back to " + formatTime(log.truncatedAtMillis(), DATE_TIME)
                     + ": --since DURATION reads further)");
         }
     }
@@ -226,9 +226,9 @@ final class LogCommand extends ArbiterCommand {
         }
         List<List<String>> rows = new ArrayList<>();
         for (SwitchView switchView : log.switches()) {
-            List<String> outage = OutageFormat.cells(switchView.times().outage());
+            List<String> outage = OutageFormat.cells(switchView.outage());
             rows.add(List.of(
-                    formatTime(switchView.times().startedWallMillis(), DATE_TIME),
+                    formatTime(switchView.startedAtMillis(), DATE_TIME),
                     switchView.group(),
                     outage.get(0),
                     outage.get(1),
@@ -238,8 +238,8 @@ final class LogCommand extends ArbiterCommand {
                     TablePrinter.orDash(switchView.from()),
                     TablePrinter.orDash(switchView.to()),
                     switchView.outcome(),
-                    switchView.names(),
-                    switchView.origin().by()));
+                    switchView.dns(),
+                    switchView.origin().actor()));
         }
         if (!rows.isEmpty()) {
             out().print(hactl().printer()
@@ -262,10 +262,10 @@ final class LogCommand extends ArbiterCommand {
         if (!log.events().isEmpty()) {
             out().println(rows.isEmpty() ? "Events:" : "\nOther events:");
             for (EventView event : log.events()) {
-                out().println("  " + formatTime(event.wallMillis(), DATE_TIME) + "  "
+                out().println("  " + formatTime(event.timestampMillis(), DATE_TIME) + "  "
                         + (event.group().isEmpty() ? "the fleet" : event.group()) + "  " + event.kind() + "  "
-                        + event.text()
-                        + "  (" + event.by() + ")");
+                        + event.message()
+                        + "  (" + event.actor() + ")");
             }
         }
     }
@@ -277,12 +277,12 @@ final class LogCommand extends ArbiterCommand {
                                 + (switchView.from().isEmpty() ? "" : " from " + switchView.from())
                                 + (switchView.to().isEmpty() ? "" : " to " + switchView.to()))
                 + ": " + printer.state(switchView.outcome())
-                + (switchView.names().equals("none") ? "" : ", DNS " + printer.state(switchView.names())));
-        OutageView outage = switchView.times().outage();
+                + (switchView.dns().equals("none") ? "" : ", DNS " + printer.state(switchView.dns())));
+        OutageView outage = switchView.outage();
         if (outage != null) {
             out().println("  Outage:  " + describe(outage, switchView.outcome()));
         }
-        out().println("  By:      " + switchView.origin().by());
+        out().println("  By:      " + switchView.origin().actor());
         out().println("  Why:     " + switchView.origin().cause()
                 + (switchView.origin().trigger().isEmpty()
                         ? ""
@@ -293,8 +293,8 @@ final class LogCommand extends ArbiterCommand {
         if (!switchView.safety().proof().isEmpty()) {
             out().println("  Proof:   " + switchView.safety().proof());
         }
-        if (!switchView.safety().upTo().isEmpty()) {
-            out().println("  Kept:    " + switchView.safety().upTo());
+        if (!switchView.safety().targetPosition().isEmpty()) {
+            out().println("  Kept:    " + switchView.safety().targetPosition());
         }
         if (!switchView.evidence().isEmpty()) {
             out().println("  Seen when it began:");
@@ -304,14 +304,14 @@ final class LogCommand extends ArbiterCommand {
         }
         out().println("  Steps:");
         for (EventView event : switchView.events()) {
-            long offsetMillis = event.wallMillis() - switchView.times().startedWallMillis();
-            out().println("    " + formatTime(event.wallMillis(), TIME) + "  "
+            long offsetMillis = event.timestampMillis() - switchView.startedAtMillis();
+            out().println("    " + formatTime(event.timestampMillis(), TIME) + "  "
                     + padLeft((offsetMillis < 0 ? "" : "+") + offsetMillis + " ms", 9) + "  "
-                    + padRight(event.kind(), 16) + "  " + event.text()
-                    + (event.by().equals("arbiter")
-                                    || event.by().equals(switchView.origin().by())
+                    + padRight(event.kind(), 16) + "  " + event.message()
+                    + (event.actor().equals("arbiter")
+                                    || event.actor().equals(switchView.origin().actor())
                             ? ""
-                            : "  (" + event.by() + ")"));
+                            : "  (" + event.actor() + ")"));
             // The event's message quotes a hook's output, but only the end of a long one.
             if (!Boolean.parseBoolean(event.details().get("output_quoted"))) {
                 event.details().getOrDefault("output", "").lines().forEach(line -> out().println("      | " + line));
@@ -325,10 +325,9 @@ final class LogCommand extends ArbiterCommand {
             observations.forEach(
                     (member, observation) -> out().println("      saw " + member + ": " + truncate(observation)));
         }
-        if (!switchView.times().phasesMillis().isEmpty()) {
+        if (!switchView.phasesMillis().isEmpty()) {
             out().println("  Measured by the leader:");
             switchView
-                    .times()
                     .phasesMillis()
                     .forEach((phase, millis) -> out().println("    " + padRight(phase, 20) + "  "
                             + padLeft(String.format(Locale.ROOT, "%.1f ms", millis), 12)));

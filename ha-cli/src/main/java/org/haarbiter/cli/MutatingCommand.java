@@ -34,12 +34,12 @@ abstract class MutatingCommand extends ArbiterCommand {
         CommandResponse response = submit(client, command);
         CommandResult result = response.result();
         if (!result.accepted()) {
-            throw new CliException(ExitCode.REJECTED, "refused: " + result.sentence(), response.body());
+            throw new CliException(ExitCode.REJECTED, "refused: " + result.message(), response.body());
         }
         if (hactl().isMachineOutput()) {
             hactl().print(response.body());
         } else {
-            out().println(result.sentence());
+            out().println(result.message());
         }
         out().flush();
         return result;

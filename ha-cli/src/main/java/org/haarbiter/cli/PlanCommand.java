@@ -2,6 +2,7 @@ package org.haarbiter.cli;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.haarbiter.common.api.PlanView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -46,11 +47,11 @@ final class PlanCommand extends ArbiterCommand {
         TablePrinter printer = hactl().printer();
         out().println(printer.bold("Group " + plan.group() + ", epoch " + plan.epoch() + ": " + plan.kind() + " from "
                         + plan.primary() + (plan.to().isEmpty() ? "" : " to " + plan.to()))
-                + (plan.accepted() ? "" : ": " + printer.problem("refused: " + plan.sentence())));
+                + (plan.accepted() ? "" : ": " + printer.problem("refused: " + plan.message())));
         if (plan.accepted()) {
             out().println("  Lost:     " + plan.loss());
-            out().println("  Expected: " + plan.outage().expectation());
-            for (PlanView.DnsChange name : plan.names()) {
+            out().println("  Expected: " + plan.outage().description());
+            for (PlanView.DnsChange name : plan.dnsChanges()) {
                 out().println("  DNS:      " + name.name() + ": " + addresses(name.before()) + " -> "
                         + addresses(name.after()));
             }
@@ -61,9 +62,9 @@ final class PlanCommand extends ArbiterCommand {
                     candidate.member(),
                     candidate.site(),
                     candidate.address(),
-                    candidate.able() ? candidate.electable() ? "yes" : "with --to" : "no",
-                    candidate.lacks() < 0 ? "?" : Long.toString(candidate.lacks()),
-                    candidate.refusal().isEmpty() ? "-" : candidate.refusal()));
+                    candidate.eligible() ? candidate.electable() ? "yes" : "with --to" : "no",
+                    Objects.toString(candidate.missing(), "?"),
+                    candidate.ineligibleReason().isEmpty() ? "-" : candidate.ineligibleReason()));
         }
         out().print(printer.table(List.of("CANDIDATE", "SITE", "ADDRESS", "CAN", "LACKS", "WHY NOT"), rows));
     }

@@ -140,12 +140,12 @@ abstract class RelocationCommand extends ArbiterCommand {
                 factory.create(new SiteSpec(site, parallel), hactl().context().user(), reasonText));
         if (!response.result().accepted()) {
             throw new CliException(
-                    ExitCode.REJECTED, "refused: " + response.result().sentence(), response.body());
+                    ExitCode.REJECTED, "refused: " + response.result().message(), response.body());
         }
         if (hactl().isMachineOutput()) {
             hactl().print(response.body());
         } else {
-            out().println(response.result().sentence());
+            out().println(response.result().message());
         }
         out().flush();
     }
@@ -191,7 +191,7 @@ abstract class RelocationCommand extends ArbiterCommand {
             CommandResponse response = submit(
                     hactl().client(),
                     new AdminCommand.StopEvacuation(new SiteSpec(site, 0), context.user(), "interrupted"));
-            context.err().println("hactl: interrupted: " + response.result().sentence());
+            context.err().println("hactl: interrupted: " + response.result().message());
         } catch (CliException e) {
             context.err()
                     .println("hactl: interrupted, and the moving goes on: " + e.getMessage() + " (hactl evacuate "

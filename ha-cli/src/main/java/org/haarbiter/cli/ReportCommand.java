@@ -58,7 +58,7 @@ final class ReportCommand extends ArbiterCommand {
 
     private void print(ReportView report, long requestedFromMillis) {
         String intro = "Writes from " + formatTime(report.fromMillis()) + " to " + formatTime(report.toMillis())
-                + ", by the switch log of " + report.answeredBy();
+                + ", by the switch log of " + report.respondingMaster();
         // The master's clock is another one, and the log's first entry is never at the very moment that is asked for.
         String note = report.fromMillis() > requestedFromMillis + 60_000
                 ? "That switch log doesn't reach further back than " + formatTime(report.fromMillis()) + "."
@@ -90,7 +90,7 @@ final class ReportCommand extends ArbiterCommand {
             outages.add(List.of(
                     formatTime(outage.outage().startedAtMillis()),
                     outage.group(),
-                    times.get(0) + (outage.over() ? "" : ", ongoing"),
+                    times.get(0) + (outage.ended() ? "" : ", ongoing"),
                     times.get(1),
                     times.get(2),
                     Long.toString(outage.epoch()),
@@ -98,7 +98,7 @@ final class ReportCommand extends ArbiterCommand {
                     outage.planned() ? "planned" : "failure",
                     TablePrinter.orDash(outage.from()),
                     TablePrinter.orDash(outage.to()),
-                    TablePrinter.orDash(outage.by()),
+                    TablePrinter.orDash(outage.actor()),
                     outage.cause()));
         }
         List<List<String>> phases = new ArrayList<>();
@@ -107,7 +107,7 @@ final class ReportCommand extends ArbiterCommand {
                     phase.name(),
                     Integer.toString(phase.count()),
                     millis(phase.medianMillis()),
-                    millis(phase.longestMillis())));
+                    millis(phase.maxMillis())));
         }
         return List.of(
                 availabilitySection("Groups", "GROUP", report.groups()),
@@ -139,9 +139,9 @@ final class ReportCommand extends ArbiterCommand {
                     OutageFormat.duration(line.downMillis(), line.lowerBound()),
                     percent(line.availability()),
                     nines(line.availability()),
-                    TablePrinter.duration(line.longestMillis()),
+                    TablePrinter.duration(line.maxMillis()),
                     Integer.toString(line.failures()),
-                    Integer.toString(line.planned())));
+                    Integer.toString(line.switchovers())));
         }
         return new ReportSection(
                 heading,

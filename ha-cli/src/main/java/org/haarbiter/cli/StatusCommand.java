@@ -63,7 +63,7 @@ final class StatusCommand extends ArbiterCommand {
         new ProblemPrinter(hactl).print(problems(status), MAX_PROBLEMS);
         out.println("Arbiter " + status.cluster() + ": "
                 + (status.leader().isEmpty() ? "no leader" : "leader " + status.leader()) + ", term " + status.term()
-                + ", log index " + status.appliedIndex() + " (answered by " + status.answeredBy() + ")");
+                + ", log index " + status.appliedIndex() + " (answered by " + status.respondingMaster() + ")");
         out.println();
         List<List<String>> masters = new ArrayList<>();
         for (MasterView master : status.masters()) {
@@ -92,7 +92,8 @@ final class StatusCommand extends ArbiterCommand {
         if (scheduled != null) {
             out.println("Scheduled: switchover of " + group
                     + (scheduled.to().isEmpty() ? "" : " to " + scheduled.to()) + " at "
-                    + TimeParser.format(scheduled.atWallMillis()) + ", by " + scheduled.by() + ": " + scheduled.reason()
+                    + TimeParser.format(scheduled.scheduledAtMillis()) + ", by " + scheduled.actor() + ": "
+                    + scheduled.reason()
                     + " (hactl switchover " + group + " --cancel --reason ... ends it)");
         }
     }

@@ -7,6 +7,7 @@ import com.github.freva.asciitable.OverflowBehaviour;
 import com.github.freva.asciitable.Styler;
 import java.util.List;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 
 /** Formats output: tables without borders, colours only where they are wanted. */
 record TablePrinter(boolean colored) {
@@ -86,8 +87,8 @@ record TablePrinter(boolean colored) {
     }
 
     /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it isn't known. */
-    static String duration(long millis) {
-        if (millis < 0) {
+    static String duration(@Nullable Long millis) {
+        if (millis == null || millis < 0) {
             return "-";
         }
         if (millis < 1_000) {

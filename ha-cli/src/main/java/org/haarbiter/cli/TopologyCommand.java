@@ -28,7 +28,7 @@ final class TopologyCommand extends ArbiterCommand {
         out().println(printer.bold("Group " + view.name()) + ": " + printer.state(view.state())
                 + (view.primary().isEmpty()
                         ? ""
-                        : ", epoch " + view.epoch() + ", " + view.promise().durability()));
+                        : ", epoch " + view.epoch() + ", " + view.guarantees().durability()));
         List<List<String>> rows = new ArrayList<>();
         TreeSet<String> visited = new TreeSet<>();
         for (MemberView member : view.members()) {
@@ -61,8 +61,8 @@ final class TopologyCommand extends ArbiterCommand {
         }
         rows.add(List.of(
                 (depth == 0 ? "" : INDENT.repeat(depth - 1) + "+ ") + member.name(),
-                TablePrinter.orDash(member.place().site()),
-                TablePrinter.orDash(member.place().address()),
+                TablePrinter.orDash(member.site()),
+                TablePrinter.orDash(member.address()),
                 member.role(),
                 member.state(),
                 replication(member),
@@ -91,7 +91,7 @@ final class TopologyCommand extends ArbiterCommand {
         return view.members().stream()
                 .filter(other -> !member.replication().source().isEmpty()
                         && !other.name().equals(member.name())
-                        && (other.place().address().equals(member.replication().source())
+                        && (other.address().equals(member.replication().source())
                                 || other.name().equals(member.replication().source())))
                 .findFirst()
                 .orElse(null);

@@ -26,9 +26,9 @@ final class TroubleshootingGuide {
      * The entry of one code.
      *
      * @param section the heading that the entry stands under
-     * @param text the entry in Markdown, without its heading
+     * @param description the entry in Markdown, without its heading
      */
-    record Entry(String code, String section, String text) {}
+    record Entry(String code, String section, String description) {}
 
     /**
      * The bundled entries, in the order of the page.

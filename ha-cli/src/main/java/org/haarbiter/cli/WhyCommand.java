@@ -19,13 +19,13 @@ final class WhyCommand extends ArbiterCommand {
     }
 
     private static String describeLastSwitch(WhyView view) {
-        WhyView.CompletedSwitch last = view.proved();
+        WhyView.CompletedSwitch last = view.lastSuccessfulSwitch();
         return last == null
                 ? "that a switch works wasn't proved within the last year: no other member has taken over (hactl drill "
                         + view.group() + " --reason ...)"
-                : "last proved " + TimeParser.format(last.wallMillis()) + ": " + last.to() + " took over from "
+                : "last proved " + TimeParser.format(last.timestampMillis()) + ": " + last.to() + " took over from "
                         + last.from() + " after " + OutageFormat.summary(last.outage()) + "; " + last.kind()
-                        + (last.drill() ? " (drill)" : "") + " by " + last.by();
+                        + (last.drill() ? " (drill)" : "") + " by " + last.actor();
     }
 
     private void print(WhyView view) {
@@ -35,14 +35,14 @@ final class WhyCommand extends ArbiterCommand {
         out().println();
         new ProblemPrinter(hactl()).print(view.problems());
         out().println(printer.bold("PROTECTION"));
-        view.protections().forEach(message -> out().println("  - " + message));
+        view.guarantees().forEach(message -> out().println("  - " + message));
         if (!view.state().equals("not-adopted")) {
             out().println("  - " + describeLastSwitch(view));
         }
-        if (!view.figures().isEmpty()) {
+        if (!view.stats().isEmpty()) {
             out().println();
             out().println(printer.bold("POSITIONS"));
-            view.figures().forEach(message -> out().println("  - " + message));
+            view.stats().forEach(message -> out().println("  - " + message));
         }
         out().println();
         out().println(printer.bold("RULES")
@@ -50,9 +50,9 @@ final class WhyCommand extends ArbiterCommand {
         int width = view.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
         for (WhyView.RuleView rule : view.rules()) {
             out().println("  " + pad(rule.rule(), width) + "  " + printer.state(pad(rule.outcome(), 9)) + "  "
-                    + rule.sentence());
+                    + rule.message());
             if (rules) {
-                out().println("  " + pad("", width) + "  " + rule.does());
+                out().println("  " + pad("", width) + "  " + rule.description());
             }
         }
     }

@@ -59,7 +59,7 @@ class ConfirmAddressCommandTest {
 
     private List<String> hosts(String group) throws Exception {
         return arbiter.group(group, false).get().members().stream()
-                .map(member -> HostPort.parse(member.place().address()).host())
+                .map(member -> HostPort.parse(member.address()).host())
                 .toList();
     }
 
@@ -150,11 +150,11 @@ class ConfirmAddressCommandTest {
     void mastersAcceptOnlyDisplayedAddresses() throws Exception {
         AddressChange change = new AddressChange("db-2", "", "127.0.1.2:3306", "10.0.0.2:3306");
         move("orders/db-2", "10.6.6.6");
-        assertThat(send(change).sentence()).contains("reports 10.6.6.6:3306");
+        assertThat(send(change).message()).contains("reports 10.6.6.6:3306");
 
         move("orders/db-2", "10.0.0.2");
         assertThat(send(new AddressChange("db-2", "", "10.1.1.1:3306", change.to()))
-                        .sentence())
+                        .message())
                 .contains("the recorded address of db-2 is 127.0.1.2:3306");
         assertThatThrownBy(() -> send(change, change)).hasMessageContaining("db-2 is listed twice");
         assertThatThrownBy(this::send).hasMessageContaining("must be at least one");

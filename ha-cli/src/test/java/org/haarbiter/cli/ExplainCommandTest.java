@@ -60,7 +60,7 @@ class ExplainCommandTest {
         JsonNode entry = hactl("explain", "disk_full", "-o", "json").json();
 
         assertThat(entry.at("/code").asText()).isEqualTo("DISK_FULL");
-        assertThat(entry.at("/text").asText()).contains("**Fix:**");
+        assertThat(entry.at("/description").asText()).contains("**Fix:**");
         assertThat(hactl("explain", "-o", "json").json().at("/codes"))
                 .hasSize(ProblemCode.values().length)
                 .contains(entry);

@@ -83,7 +83,7 @@ class GroupApplyTest {
                 hactl("group", "show", "orders", "-o", "json").json().path("settings");
         assertThat(settings.at("/policy/durability").asText()).isEqualTo("bounded");
         assertThat(settings.at("/policy/priority").asInt()).isEqualTo(1);
-        assertThat(settings.at("/classes/0/pins/0").asText()).isEqualTo("db-3");
+        assertThat(settings.at("/trafficClasses/0/pins/0").asText()).isEqualTo("db-3");
         assertThat(hactl("log", "orders").out()).contains("as it was agreed");
         assertThat(hactl("group", "apply", "-f", file, REASON).out())
                 .isEqualTo("2 group(s): 0 changed, 2 were so already\n");
@@ -104,7 +104,7 @@ class GroupApplyTest {
         assertThat(hactl("group", "apply", "-f", withoutClasses, REASON).out()).contains("0 changed");
         assertThat(hactl("group", "apply", "-f", otherClasses, REASON).out())
                 .contains("+ class new: follows primary", "- class old: follows replicas", "1 changed");
-        assertThat(hactl("group", "show", "orders", "-o", "json").json().at("/settings/classes"))
+        assertThat(hactl("group", "show", "orders", "-o", "json").json().at("/settings/trafficClasses"))
                 .hasSize(1);
     }
 

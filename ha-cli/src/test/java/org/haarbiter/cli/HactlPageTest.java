@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.Writer;
+import java.lang.reflect.RecordComponent;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +26,6 @@ import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
 import org.haarbiter.common.api.GroupView;
-import org.haarbiter.common.api.Inline;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
@@ -256,9 +256,6 @@ class HactlPageTest {
 
     /** The members of a record's JSON. */
     private static Stream<String> fields(Class<?> type) {
-        return Arrays.stream(type.getRecordComponents())
-                .flatMap(component -> Inline.class.isAssignableFrom(component.getType())
-                        ? fields(component.getType())
-                        : Stream.of(component.getName()));
+        return Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName);
     }
 }

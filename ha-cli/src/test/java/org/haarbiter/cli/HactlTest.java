@@ -97,7 +97,7 @@ class HactlTest {
 
         assertThat(status.at("/leader").asText()).isEqualTo("m1");
         assertThat(status.at("/groups/0/state").asText()).isEqualTo("ok");
-        assertThat(status.at("/groups/0/healthyMembers").asInt()).isEqualTo(3);
+        assertThat(status.at("/groups/0/health/healthyMembers").asInt()).isEqualTo(3);
         assertThat(hactl("group", "show", "orders", "-o", "json")
                         .json()
                         .at("/members/0/role")

@@ -227,10 +227,10 @@ class ImportSentinelTest {
         assertThat(result.out().lines()).hasSize(1);
         JsonNode json = new ObjectMapper().readTree(result.out());
         assertThat(json.at("/profile").asText()).isEqualTo("normal");
-        assertThat(json.at("/groups/0/expected/members").size()).isEqualTo(3);
+        assertThat(json.at("/groups/0/registration/members").size()).isEqualTo(3);
         assertThat(json.at("/groups/0/members/0/role").asText()).isEqualTo("primary");
         assertThat(json.at("/applied/0").asText()).contains("once the agents of");
-        assertThat(json.at("/refused").size()).isZero();
+        assertThat(json.at("/rejected").size()).isZero();
     }
 
     @Test

@@ -37,12 +37,11 @@ class JsonRecordReaderTest {
                         "db-1",
                         "db-2",
                         new SwitchView.Safety(true, "", ""),
-                        new SwitchView.Times(
-                                new OutageView(1, 80L, null, 80L, true, null),
-                                1_700_000_000_123L,
-                                -1,
-                                new TreeMap<>(Map.of("promoted", 1.5, "sealed", 2.0)),
-                                List.of(new SwitchView.Span("sealed", 0, 2))),
+                        new OutageView(1, 80L, null, 80L, true, null),
+                        1_700_000_000_123L,
+                        null,
+                        new TreeMap<>(Map.of("promoted", 1.5, "sealed", 2.0)),
+                        List.of(new SwitchView.Span("sealed", 0, 2)),
                         "served",
                         new TreeMap<>(Map.of("db-1", "dead")),
                         List.of(new EventView(7, 1, "orders", 2, "switch-started", "x", "y", new TreeMap<>())))),
@@ -59,14 +58,14 @@ class JsonRecordReaderTest {
     @Test
     void sanitizesTerminalEscapes() throws IOException {
         ErrorView error = reader.read(
-                "{\"error\": \"fault\", \"leader\": null, \"sentence\": \"\\u001b[2J\\u009b1mall is\\nwell\"}",
+                "{\"error\": \"fault\", \"leader\": null, \"message\": \"\\u001b[2J\\u009b1mall is\\nwell\"}",
                 ErrorView.class);
-        assertThat(error.sentence()).isEqualTo("?[2J?1mall is\nwell");
+        assertThat(error.message()).isEqualTo("?[2J?1mall is\nwell");
     }
 
     @Test
     void unknownFieldsAreSkippedAndMissingOnesAreErrors() throws IOException {
-        String json = "{\"error\": \"fault\", \"extra\": {\"a\": [1, {\"b\": 2}]}, \"sentence\": \"s\"";
+        String json = "{\"error\": \"fault\", \"extra\": {\"a\": [1, {\"b\": 2}]}, \"message\": \"s\"";
         assertThat(reader.read(json + ", \"leader\": null}", ErrorView.class))
                 .isEqualTo(new ErrorView("fault", "s", null));
         assertThatThrownBy(() -> reader.read(json + "}", ErrorView.class))

@@ -76,7 +76,7 @@ class LargeFleetTest {
             assertThat(result.code()).as(result.err()).isZero();
             assertThat(arbiter.status(false).get().groups()).hasSize(GROUPS).allSatisfy(group -> {
                 assertThat(group.addressChanges()).isEmpty();
-                assertThat(group.writer().primaryAddress()).endsWith(":3307");
+                assertThat(group.primaryAddress()).endsWith(":3307");
             });
         }
     }

@@ -29,7 +29,7 @@ class TroubleshootingGuideTest {
         Pattern complete = Pattern.compile("(?s)[^*].{20,}\\s\\*\\*Impact:\\*\\*.{5,}\\s\\*\\*Fix:\\*\\*.{5,}");
 
         assertThat(TroubleshootingGuide.entries().stream()
-                        .filter(entry -> !complete.matcher(entry.text()).matches())
+                        .filter(entry -> !complete.matcher(entry.description()).matches())
                         .map(Entry::code))
                 .as("incomplete entries")
                 .isEmpty();
@@ -38,8 +38,9 @@ class TroubleshootingGuideTest {
     @Test
     void entriesUseOnlyTerminalSafeMarkdown() {
         assertThat(TroubleshootingGuide.entries().stream()
-                        .filter(entry ->
-                                entry.text().lines().anyMatch(line -> line.startsWith("|") || line.startsWith("```")))
+                        .filter(entry -> entry.description()
+                                .lines()
+                                .anyMatch(line -> line.startsWith("|") || line.startsWith("```")))
                         .map(Entry::code))
                 .as("entries with a table or a fenced block (use a list, or indent by four spaces)")
                 .isEmpty();

@@ -98,7 +98,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
                         .command(new AdminCommand.SetRecords(
                                 new DnsRecordSpec("probe", "A", "", 1, List.of(value)), "bench", "a change"));
                 if (!result.accepted()) {
-                    throw new IOException("not accepted: " + result.sentence());
+                    throw new IOException("not accepted: " + result.message());
                 }
                 long firstSeenNanos = Long.MAX_VALUE;
                 for (Poller poller : pollers) {

@@ -444,9 +444,8 @@ final class OverloadScenario implements AutoCloseable {
             }
             Optional<Kill> cause = unmatched.stream()
                     .filter(kill -> kill.server().equals(switchView.from())
-                            && switchView.times().startedWallMillis() - kill.timestampMillis() >= 0
-                            && switchView.times().startedWallMillis() - kill.timestampMillis()
-                                    < MAX_SWITCH_DELAY_MILLIS)
+                            && switchView.startedAtMillis() - kill.timestampMillis() >= 0
+                            && switchView.startedAtMillis() - kill.timestampMillis() < MAX_SWITCH_DELAY_MILLIS)
                     .findFirst();
             cause.ifPresent(unmatched::remove);
             if (cause.isEmpty()) {

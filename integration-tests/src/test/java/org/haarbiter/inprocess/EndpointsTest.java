@@ -137,7 +137,7 @@ class EndpointsTest {
         awaitServed(survivors, "a");
         AuditEvent event = lastEvent(survivors.get(0));
         assertThat(event.kind()).isEqualTo("endpoints-judged");
-        assertThat(event.text()).contains("c is unhealthy").contains("no clients are sent to it any more");
+        assertThat(event.message()).contains("c is unhealthy").contains("no clients are sent to it any more");
 
         kill("a");
         awaitHealth("a", CheckedEndpoint.Health.UNHEALTHY);

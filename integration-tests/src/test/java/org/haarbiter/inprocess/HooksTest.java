@@ -65,7 +65,7 @@ class HooksTest {
     private List<String> eventMessages(String kind) {
         return recentEvents().stream()
                 .filter(event -> event.kind().equals(kind))
-                .map(AuditEvent::text)
+                .map(AuditEvent::message)
                 .toList();
     }
 

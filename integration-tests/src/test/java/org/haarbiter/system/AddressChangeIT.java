@@ -64,7 +64,7 @@ class AddressChangeIT {
                                 "is healthy at its new addresses",
                                 TIMEOUT,
                                 group -> group.state().equals("ok")
-                                        && group.names().wanted().stream()
+                                        && group.dns().desired().stream()
                                                 .anyMatch(
                                                         name -> name.addresses().contains(newReplica.host())));
 

@@ -132,7 +132,7 @@ class BadInputIT {
                             g -> g.members().stream()
                                     .anyMatch(m -> m.role().equals("primary")
                                             && m.writes().writable()
-                                            && m.writes().openEpoch() == g.epoch()));
+                                            && m.writes().writableEpoch() == g.epoch()));
         }
         TestCluster.deleteWorkDirectory(workDir);
     }

@@ -137,7 +137,7 @@ class DurabilityIT {
                         TestCluster.GROUP,
                         "has commits wait again",
                         TIMEOUT,
-                        g -> g.promise().acknowledgers() == 1
+                        g -> g.guarantees().requiredAcks() == 1
                                 && g.problems().stream()
                                         .anyMatch(p -> p.code() == ProblemCode.SERVER_CHANGED_EXTERNALLY
                                                 && p.toString().contains("set to 0")));
@@ -232,7 +232,7 @@ class DurabilityIT {
                             TestCluster.GROUP,
                             "is lossless again",
                             TIMEOUT,
-                            g -> g.promise().acknowledgers() == 1);
+                            g -> g.guarantees().requiredAcks() == 1);
         }
         assertThat(load.findLostWrites(cluster.awaitSteady(TIMEOUT)))
                 .as("acknowledged writes lost")
@@ -263,8 +263,8 @@ class DurabilityIT {
                         TestCluster.GROUP,
                         "waits for nobody",
                         TIMEOUT,
-                        g -> g.promise().durability().equals("bounded to 5000 ms")
-                                && g.promise().acknowledgers() == 0);
+                        g -> g.guarantees().durability().equals("bounded to 5000 ms")
+                                && g.guarantees().requiredAcks() == 0);
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         oldPrimary.kill9();
         cluster.api()
@@ -280,7 +280,7 @@ class DurabilityIT {
                         TestCluster.GROUP,
                         "is lossless again",
                         TIMEOUT,
-                        g -> g.promise().acknowledgers() == 1);
+                        g -> g.guarantees().requiredAcks() == 1);
     }
 
     private static void setDurability(TestCluster cluster, String durability, String... extraArgs) throws Exception {
@@ -298,7 +298,7 @@ class DurabilityIT {
     private static List<String> eventMessages(TestCluster cluster, String kind) {
         return cluster.api().events().stream()
                 .filter(event -> event.kind().equals(kind))
-                .map(org.haarbiter.common.api.EventView::text)
+                .map(org.haarbiter.common.api.EventView::message)
                 .toList();
     }
 

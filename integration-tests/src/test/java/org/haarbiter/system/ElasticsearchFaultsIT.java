@@ -327,11 +327,11 @@ class ElasticsearchFaultsIT {
     }
 
     private static boolean isDnsServed(GroupView group) {
-        return group.names().state().equals("served");
+        return group.dns().state().equals("served");
     }
 
     private static boolean dnsContains(GroupView group, ElasticsearchNode node) {
-        return group.names().wanted().stream()
+        return group.dns().desired().stream()
                 .anyMatch(name -> name.addresses().contains(node.http().host()));
     }
 

@@ -116,8 +116,8 @@ class ElasticsearchIT {
                         TestCluster.GROUP,
                         "has no class any more, and the DNS neither",
                         TIMEOUT,
-                        group -> group.names().state().equals("served")
-                                && group.names().wanted().stream()
+                        group -> group.dns().state().equals("served")
+                                && group.dns().desired().stream()
                                         .noneMatch(name -> name.name().equals(TRAFFIC_CLASS)));
         assertThat(addresses(cluster, TRAFFIC_CLASS)).isEmpty();
     }
@@ -132,8 +132,8 @@ class ElasticsearchIT {
                         TestCluster.GROUP,
                         name + " leads to " + expected,
                         TIMEOUT,
-                        group -> group.names().state().equals("served")
-                                && group.names().wanted().stream()
+                        group -> group.dns().state().equals("served")
+                                && group.dns().desired().stream()
                                         .anyMatch(entry -> entry.name().equals(name)
                                                 && entry.addresses().equals(expected)));
         assertThat(addresses(testCluster, name)).containsExactlyInAnyOrderElementsOf(expected);
@@ -180,8 +180,8 @@ class ElasticsearchIT {
                             "tells of the node that has ended, and its names leave it out",
                             TIMEOUT,
                             group -> reportsDeadNode(group, cluster.name(), elected.name())
-                                    && group.names().state().equals("served")
-                                    && group.names().wanted().stream()
+                                    && group.dns().state().equals("served")
+                                    && group.dns().desired().stream()
                                             .noneMatch(name -> name.addresses()
                                                     .contains(elected.http().host())));
             elected.restart();
@@ -192,7 +192,7 @@ class ElasticsearchIT {
                             "has the node back",
                             TIMEOUT,
                             group -> !reportsDeadNode(group, cluster.name(), elected.name())
-                                    && group.names().state().equals("served"));
+                                    && group.dns().state().equals("served"));
             assertThat(load.findLostWrites(cluster)).as("acknowledged and lost").isEmpty();
         }
     }

@@ -136,7 +136,7 @@ class FailoverIT {
 
     /** A slower machine only makes an outage longer, so each bound here is a lower one. */
     private static void verifyOutage(SwitchView switchView, Fault fault) {
-        OutageView outage = Objects.requireNonNull(switchView.times().outage(), "the switch has no outage");
+        OutageView outage = Objects.requireNonNull(switchView.outage(), "the switch has no outage");
         System.out.println(outage);
         assertThat(outage.failoverMillis()).isPositive();
         if (fault == Fault.SWITCHOVER) {
@@ -167,8 +167,8 @@ class FailoverIT {
         SwitchView switchView = recordedSwitch(cluster, result);
         assertThat(switchView.kind()).isEqualTo("failover");
         assertThat(switchView.safety().proof()).contains("lossless");
-        assertThat(switchView.safety().upTo()).isNotEmpty();
-        assertThat(switchView.times().phasesMillis())
+        assertThat(switchView.safety().targetPosition()).isNotEmpty();
+        assertThat(switchView.phasesMillis())
                 .containsKeys("start_committed", "sealed", "choice_committed", "promoted", "names");
         cluster.awaitAudited(
                 "m1", TIMEOUT, "switch-started", "candidate-chosen", "switch-completed", "names-published");
@@ -185,8 +185,8 @@ class FailoverIT {
                                 .anyMatch(m -> m.name().equals(oldPrimary)
                                         && !m.writes().writable()
                                         && !m.role().equals("primary")
-                                        && m.writes().openEpoch() == 0));
-        assertThat(group.members().stream().filter(m -> m.writes().openEpoch() == group.epoch()))
+                                        && m.writes().writableEpoch() == 0));
+        assertThat(group.members().stream().filter(m -> m.writes().writableEpoch() == group.epoch()))
                 .hasSize(1);
     }
 }

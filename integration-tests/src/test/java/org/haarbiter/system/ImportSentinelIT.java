@@ -223,10 +223,9 @@ class ImportSentinelIT {
                         CACHE,
                         "misses one agent only",
                         TIMEOUT,
-                        group -> group.orders().expected() != null
-                                && group.orders()
-                                        .expected()
-                                        .awaited()
+                        group -> group.registration() != null
+                                && group.registration()
+                                        .pendingMembers()
                                         .equals(List.of(last.address().toString())));
         assertThat(waiting.phase()).isEqualTo("none");
         assertThat(waiting.problems().get(0))
@@ -237,9 +236,9 @@ class ImportSentinelIT {
         agentOf(agents, last).start();
         GroupView adopted = cluster.api()
                 .await(CACHE, "is adopted", TIMEOUT, group -> group.phase().equals("steady"));
-        assertThat(adopted.promise().durability()).isEqualTo("available, priority 3");
+        assertThat(adopted.guarantees().durability()).isEqualTo("available, priority 3");
         assertThat(adopted.primary()).isEqualTo(memberName(server(1)));
-        assertThat(adopted.orders().expected()).isNull();
+        assertThat(adopted.registration()).isNull();
         assertThat(cluster.api().switches(CACHE))
                 .singleElement()
                 .satisfies(view -> assertThat(view.kind()).isEqualTo("adoption"));

@@ -195,8 +195,8 @@ class MastersIT {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         awaitTrue(
                 "the primary has its list of peers",
-                () -> group().promise().peers().size() == MEMBERS - 1);
-        ChildProcess peer = cluster.agent(group().promise().peers().get(0));
+                () -> group().guarantees().peers().size() == MEMBERS - 1);
+        ChildProcess peer = cluster.agent(group().guarantees().peers().get(0));
         WriteWorkload load = startLoad();
         try (load) {
             load.awaitAcknowledged(RATE, TIMEOUT);

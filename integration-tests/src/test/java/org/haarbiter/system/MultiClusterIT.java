@@ -92,8 +92,8 @@ class MultiClusterIT {
                         TestCluster.GROUP,
                         "is heard whole",
                         TIMEOUT,
-                        g -> g.orders().expected() != null
-                                && g.orders().expected().awaited().isEmpty());
+                        g -> g.registration() != null
+                                && g.registration().pendingMembers().isEmpty());
                 cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
                 assertThat(hactl(
                                         1,
@@ -155,17 +155,17 @@ class MultiClusterIT {
                 TestCluster.GROUP,
                 "has its peers",
                 TIMEOUT,
-                g -> g.promise().peers().size() == MEMBERS - 1);
+                g -> g.guarantees().peers().size() == MEMBERS - 1);
         ArbiterApi west = new ArbiterApi(List.of(new HostPort("127.0.0.1", 17_301)), Host.local());
         List<String> addresses =
-                view.members().stream().map(member -> member.place().address()).toList();
+                view.members().stream().map(member -> member.address()).toList();
         assertThat(List.of(
                         west.command(
                                 new AdminCommand.ReserveGroup(TestCluster.GROUP, "east", view.epoch(), "ann", "back")),
                         west.command(new AdminCommand.RegisterGroup(
                                 TestCluster.GROUP,
                                 new GroupRegistration(
-                                        view.engine(), view.promise().positionKind(), addresses),
+                                        view.engine(), view.guarantees().positionKind(), addresses),
                                 null,
                                 "ann",
                                 "back")),

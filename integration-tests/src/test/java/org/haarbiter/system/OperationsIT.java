@@ -17,6 +17,7 @@ import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -156,7 +157,8 @@ class OperationsIT {
         assertUsageError(cluster, "nonsense", "nonsense");
         assertThat(epoch(cluster)).isEqualTo(epoch);
         assertThat(cluster.awaitSteady(TIMEOUT)).isSameAs(primary);
-        assertThat(cluster.api().switches(GROUP)).noneMatch(s -> s.origin().by().contains(OPERATOR));
+        assertThat(cluster.api().switches(GROUP))
+                .noneMatch(s -> s.origin().actor().contains(OPERATOR));
     }
 
     /** It ends with this code, and one line on standard error says why. */
@@ -302,8 +304,7 @@ class OperationsIT {
                         GROUP,
                         "has switched at its time",
                         TIMEOUT,
-                        group -> !group.primary().equals(before)
-                                && group.orders().scheduled() == null);
+                        group -> !group.primary().equals(before) && group.scheduled() == null);
     }
 
     @Test
@@ -499,18 +500,14 @@ class OperationsIT {
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(oldPrimary.name())
                                         && m.state().equals("dead")
-                                        && m.writes().leaseEndsMillis() == 0));
+                                        && Objects.equals(m.writes().leaseRemainingMillis(), 0L)));
         JsonNode rule = awaitPauseRuleBlocks(cluster);
-        assertThat(rule.get("sentence").asText()).contains(OPERATOR + "@", reason, "hactl resume");
+        assertThat(rule.get("message").asText()).contains(OPERATOR + "@", reason, "hactl resume");
         CommandOutput why = hactl(cluster, "why", GROUP);
         assertThat(why.exitCode()).as(why.err()).isZero();
         assertThat(why.out()).contains("PAUSED", "holds", OPERATOR + "@", reason);
-        GroupView unchanged = cluster.api()
-                .await(
-                        GROUP,
-                        "is paused",
-                        TIMEOUT,
-                        g -> g.state().equals("paused") || g.orders().pause() != null);
+        GroupView unchanged =
+                cluster.api().await(GROUP, "is paused", TIMEOUT, g -> g.state().equals("paused") || g.pause() != null);
         assertThat(unchanged.epoch()).isEqualTo(epoch);
         assertThat(unchanged.primary()).isEqualTo(oldPrimary.name());
         assertThat(unchanged.phase()).isEqualTo("steady");
@@ -800,7 +797,7 @@ class OperationsIT {
     private static String siteOf(GroupView group, String member) {
         return group.members().stream()
                 .filter(m -> m.name().equals(member))
-                .map(m -> m.place().site())
+                .map(m -> m.site())
                 .findFirst()
                 .orElseThrow();
     }

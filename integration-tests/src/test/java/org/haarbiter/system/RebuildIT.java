@@ -279,7 +279,7 @@ class RebuildIT {
     private static void verifyRebuildIsAudited(TestCluster cluster, SqlServer oldPrimary) {
         assertThat(cluster.api().events()).anySatisfy(event -> {
             assertThat(event.kind()).isEqualTo("rebuild-started");
-            assertThat(event.text()).contains(oldPrimary.name()).contains("its history has parted");
+            assertThat(event.message()).contains(oldPrimary.name()).contains("its history has parted");
             assertThat(event.details()).containsKey("surplus").containsKey("surplus_acknowledged");
         });
         assertThat(cluster.api().events()).anySatisfy(event -> {

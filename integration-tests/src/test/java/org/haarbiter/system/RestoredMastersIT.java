@@ -123,7 +123,7 @@ class RestoredMastersIT {
                         TIMEOUT,
                         group -> group.epoch() == 1
                                 && group.phase().equals("steady")
-                                && group.names().detail().contains("newer than 1"));
+                                && group.dns().detail().contains("newer than 1"));
         hactl(cluster, "dns", "repair");
         assertThat(awaitServed(cluster, recovered.epoch()).primary()).isEqualTo(primary.name());
     }
@@ -136,7 +136,7 @@ class RestoredMastersIT {
                         TIMEOUT,
                         group -> group.epoch() > aboveEpoch
                                 && group.phase().equals("steady")
-                                && group.names().state().equals("served"));
+                                && group.dns().state().equals("served"));
     }
 
     private static void hactl(TestCluster cluster, String command, String argument) throws Exception {

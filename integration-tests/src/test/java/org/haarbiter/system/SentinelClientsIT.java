@@ -151,7 +151,7 @@ class SentinelClientsIT {
             DatabaseServer to = cluster.database(switchView.to());
             long completedMillis = switchView.events().stream()
                     .filter(event -> event.kind().equals("switch-completed"))
-                    .mapToLong(EventView::wallMillis)
+                    .mapToLong(EventView::timestampMillis)
                     .findFirst()
                     .orElseThrow();
             String message = TestCluster.GROUP + " " + from.address().host() + " "

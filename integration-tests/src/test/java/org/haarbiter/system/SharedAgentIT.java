@@ -101,7 +101,7 @@ class SharedAgentIT {
                             "takes writes",
                             TIMEOUT,
                             g -> g.members().stream()
-                                    .anyMatch(m -> m.writes().openEpoch() == g.epoch() && m.healthy()));
+                                    .anyMatch(m -> m.writes().writableEpoch() == g.epoch() && m.healthy()));
             systemd.stop();
         }
         TestCluster.deleteWorkDirectory(workDir);

@@ -181,8 +181,8 @@ class SystemdIT {
     private static String agentLossProtection(TestCluster cluster) {
         return cluster.api()
                 .await(TestCluster.GROUP, "is known", TIMEOUT, g -> true)
-                .promise()
-                .agentLost();
+                .guarantees()
+                .agentLossProtection();
     }
 
     /** From an agent that nobody supervises to one that systemd does, and then to another such. */
@@ -200,10 +200,10 @@ class SystemdIT {
                         TestCluster.GROUP,
                         "is guarded",
                         TIMEOUT,
-                        g -> g.promise().agentLost().startsWith("not lossless, and guarded"));
+                        g -> g.guarantees().agentLossProtection().startsWith("not lossless, and guarded"));
         String fenceMessage = "the service manager fences it within "
                 + (systemd.watchdogTimeout().toMillis() + 1_000) + " ms";
-        assertThat(group.promise().agentLost())
+        assertThat(group.guarantees().agentLossProtection())
                 .contains(fenceMessage + " of its agent's last sign of life, before its")
                 .contains("less so of ");
         assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
@@ -261,7 +261,7 @@ class SystemdIT {
                                 && g.members().stream().noneMatch(m -> m.state().equals("silent"))
                                 && g.members().stream()
                                         .allMatch(m -> m.name().equals(g.primary())
-                                                == (m.writes().openEpoch() == g.epoch())));
+                                                == (m.writes().writableEpoch() == g.epoch())));
         load.awaitAcknowledged(load.history().ids().size() + 2 * WRITES, TIMEOUT);
         assertThat(load.history().provenTwoWritersMillis()).isZero();
         System.out.printf(

@@ -41,9 +41,9 @@ public final class HealthChecks {
      * An answer.
      *
      * @param status the HTTP status
-     * @param body members of a JSON object: numbers and texts
+     * @param body members of a JSON object: numbers, texts and nulls
      */
-    public record Response(int status, Map<String, Object> body) {
+    public record Response(int status, Map<String, @Nullable Object> body) {
         /** Copies the body. */
         public Response {
             body = Collections.unmodifiableMap(new LinkedHashMap<>(body));
@@ -135,7 +135,7 @@ public final class HealthChecks {
                         ? Result.fail("the agent last looked at its server " + TimeUnit.NANOSECONDS.toMillis(ageNanos)
                                 + " ms ago")
                         : evaluate(check, health, maxLagMillis);
-        Map<String, Object> body = new LinkedHashMap<>();
+        Map<String, @Nullable Object> body = new LinkedHashMap<>();
         body.put("group", identity.group());
         body.put("member", identity.member());
         body.put("site", identity.site());
@@ -144,11 +144,11 @@ public final class HealthChecks {
             TargetRole role = health.role();
             body.put("role", role == null ? "none" : lowerName(role));
             body.put("epoch", health.epoch());
-            body.put("openEpoch", health.writableEpoch());
-            body.put("lagMillis", health.lagMillis());
-            body.put("lookedMillisAgo", TimeUnit.NANOSECONDS.toMillis(ageNanos));
+            body.put("writableEpoch", health.writableEpoch());
+            body.put("lagMillis", health.lagMillis() < 0 ? null : health.lagMillis());
+            body.put("lastProbeMillisAgo", TimeUnit.NANOSECONDS.toMillis(ageNanos));
         }
-        body.put("why", result.reason());
+        body.put("reason", result.reason());
         return new Response(result.passed() ? OK : UNAVAILABLE, body);
     }
 
@@ -202,7 +202,7 @@ public final class HealthChecks {
     }
 
     private static Response rejection(int status, String reason) {
-        return new Response(status, Map.of("why", reason));
+        return new Response(status, Map.of("reason", reason));
     }
 
     private static String lowerName(Enum<?> constant) {

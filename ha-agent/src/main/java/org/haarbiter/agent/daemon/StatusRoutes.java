@@ -8,6 +8,7 @@ import java.util.StringJoiner;
 import java.util.function.Function;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.MetricsText;
+import org.jspecify.annotations.Nullable;
 
 /** The pages that the agent's open ports show. For any thread. */
 final class StatusRoutes {
@@ -21,11 +22,11 @@ final class StatusRoutes {
         };
     }
 
-    /** Writes a JSON object of numbers and texts. Jackson's mapper would take 4 MB of each agent's memory for this. */
-    private static String json(Map<String, Object> members) {
+    /** Writes a JSON object of numbers, texts and nulls. Jackson's mapper would take 4 MB of each agent's memory for this. */
+    private static String json(Map<String, @Nullable Object> members) {
         StringJoiner object = new StringJoiner(",", "{", "}");
         members.forEach((name, value) ->
-                object.add(quoted(name) + ":" + (value instanceof Number ? value : quoted(value.toString()))));
+                object.add(quoted(name) + ":" + (value instanceof String text ? quoted(text) : value)));
         return object.toString();
     }
 

@@ -75,14 +75,15 @@ class StatusListenerTest {
         JsonNode body = new ObjectMapper().readTree(primary.body());
         assertThat(body.at("/group").asText()).isEqualTo("orders");
         assertThat(body.at("/member").asText()).isEqualTo("db-1");
-        assertThat(body.at("/openEpoch").asLong()).isEqualTo(3);
+        assertThat(body.at("/writableEpoch").asLong()).isEqualTo(3);
         leaseValid.set(false);
         assertThat(request("GET", "/primary").statusCode()).isEqualTo(503);
-        assertThat(body("/primary").at("/why").asText())
+        assertThat(body("/primary").at("/reason").asText())
                 .isEqualTo("its permission to take writes under epoch 3 has run out");
         leaseValid.set(true);
         now.set(2_500_000_000L);
-        assertThat(body("/primary").at("/why").asText()).isEqualTo("the agent last looked at its server 2500 ms ago");
+        assertThat(body("/primary").at("/reason").asText())
+                .isEqualTo("the agent last looked at its server 2500 ms ago");
         assertThat(request("GET", "/liveness").statusCode()).isEqualTo(503);
     }
 
@@ -101,11 +102,11 @@ class StatusListenerTest {
     void explainsInvalidRequests() throws IOException, InterruptedException {
         assertThat(request("POST", "/primary").statusCode()).isEqualTo(405);
         assertThat(request("GET", "/master").statusCode()).isEqualTo(404);
-        assertThat(body("/master").at("/why").asText())
+        assertThat(body("/master").at("/reason").asText())
                 .startsWith("no '/master' (there are /, /primary, /read-write, /replica, ");
         for (String invalidPath : new String[] {"/replica?max-lag=10", "/replica?lag=1s", "/primary?max-lag=1s"}) {
             assertThat(request("GET", invalidPath).statusCode()).as(invalidPath).isEqualTo(400);
-            assertThat(body(invalidPath).at("/why").asText())
+            assertThat(body(invalidPath).at("/reason").asText())
                     .contains("max-lag=TIME: a number and ms, s or m, such as max-lag=500ms");
         }
     }

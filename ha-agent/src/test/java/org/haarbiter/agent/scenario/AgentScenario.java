@@ -169,7 +169,7 @@ final class AgentScenario {
                 STALE_MILLIS);
         for (String path : List.of("/primary", "/replica", "/read-only", "/health")) {
             HealthChecks.Response response = checks.respond(path, path.equals("/read-only") ? "max-lag=1s" : null);
-            Object reason = Objects.requireNonNull(response.body().get("why"));
+            Object reason = Objects.requireNonNull(response.body().get("reason"));
             print(path + ": " + response.status() + (reason.equals("") ? "" : ": " + reason));
         }
     }

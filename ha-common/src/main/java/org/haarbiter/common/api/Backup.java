@@ -27,13 +27,13 @@ import org.haarbiter.common.protocol.FormatVersion;
  * @param formatVersion the {@link FormatVersion} of the master that made the backup
  * @param cluster the {@code cluster-id}
  * @param index the log index of the last change of the state; 0 for an empty state
- * @param wallMillis when the backup was made, by the master's clock
+ * @param timestampMillis when the backup was made, by the master's clock
  * @param groups the number of adopted groups
  * @param state the encoded state, compressed with gzip, in Base64
  * @param sha256 the checksum of all other fields, in hexadecimal
  */
 public record Backup(
-        int formatVersion, String cluster, long index, long wallMillis, int groups, String state, String sha256) {
+        int formatVersion, String cluster, long index, long timestampMillis, int groups, String state, String sha256) {
 
     /** Creates a backup of this build's format version from an encoded state. */
     public static Backup of(String cluster, long index, long timestampMillis, int groups, byte[] state) {
@@ -68,12 +68,12 @@ public record Backup(
     /** Describes the backup for an operator, without a full stop. */
     public String summary() {
         return "cluster " + cluster + ", " + groups + (groups == 1 ? " group" : " groups") + ", log index " + index
-                + ", taken " + Instant.ofEpochSecond(wallMillis / 1_000);
+                + ", taken " + Instant.ofEpochSecond(timestampMillis / 1_000);
     }
 
     private String checksum() {
         String content =
-                formatVersion + "\n" + cluster + "\n" + index + "\n" + wallMillis + "\n" + groups + "\n" + state;
+                formatVersion + "\n" + cluster + "\n" + index + "\n" + timestampMillis + "\n" + groups + "\n" + state;
         try {
             return HexFormat.of()
                     .formatHex(MessageDigest.getInstance("SHA-256").digest(content.getBytes(StandardCharsets.UTF_8)));

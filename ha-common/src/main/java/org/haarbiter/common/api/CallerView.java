@@ -10,7 +10,7 @@ import java.util.TreeMap;
  *
  * @param name the name that a certificate or a token proves; empty if no proof is required
  * @param role {@code viewer}, {@code operator} or {@code admin}
- * @param needs for each act that the caller may not give, the role that it needs
+ * @param requiredRoles for each act that the caller may not give, the role that it needs
  * @param session true if the caller is known by the console's cookie
  * @param address the console's address for links, without a path; empty if the settings have none
  * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
@@ -19,14 +19,14 @@ import java.util.TreeMap;
 public record CallerView(
         String name,
         String role,
-        SortedMap<String, String> needs,
+        SortedMap<String, String> requiredRoles,
         boolean session,
         String address,
         SortedMap<String, String> links,
         List<String> clusters) {
     /** Copies the maps. */
     public CallerView {
-        needs = Collections.unmodifiableSortedMap(new TreeMap<>(needs));
+        requiredRoles = Collections.unmodifiableSortedMap(new TreeMap<>(requiredRoles));
         links = Collections.unmodifiableSortedMap(new TreeMap<>(links));
         clusters = List.copyOf(clusters);
     }

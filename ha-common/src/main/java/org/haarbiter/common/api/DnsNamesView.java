@@ -10,15 +10,15 @@ import java.util.List;
  * @param epoch the epoch at which the names are wanted; 0 if none are wanted
  * @param publishedEpoch the newest epoch that every server was read back with
  * @param detail a sentence while the names are pending: what stands in the way, and what to do
- * @param wanted the names and their addresses
+ * @param desired the names and their addresses
  * @param servers what each authoritative server says
  */
 public record DnsNamesView(
-        String state, long epoch, long publishedEpoch, String detail, List<Name> wanted, List<Server> servers) {
+        String state, long epoch, long publishedEpoch, String detail, List<Name> desired, List<Server> servers) {
 
     /** Copies the lists. */
     public DnsNamesView {
-        wanted = List.copyOf(wanted);
+        desired = List.copyOf(desired);
         servers = List.copyOf(servers);
     }
 
@@ -49,10 +49,9 @@ public record DnsNamesView(
      * @param state {@code matches}, {@code differs} or {@code unreachable}
      * @param detail what differs, or why it couldn't be asked; empty where it matches
      * @param differences name by name, where it differs
-     * @param readWallMillis when the server was asked
+     * @param readAtMillis when the server was asked
      */
-    public record Server(
-            String server, String state, String detail, List<Difference> differences, long readWallMillis) {
+    public record Server(String server, String state, String detail, List<Difference> differences, long readAtMillis) {
         /** Copies the list. */
         public Server {
             differences = List.copyOf(differences);
@@ -63,8 +62,8 @@ public record DnsNamesView(
      * The difference between what a DNS server serves under a name and what it should serve.
      *
      * @param name relative to the zone
-     * @param wanted the wanted records, as text for people; {@code none} where there must be nothing
+     * @param desired the wanted records, as text for people; {@code none} where there must be nothing
      * @param served the served records, in the same form
      */
-    public record Difference(String name, String wanted, String served) {}
+    public record Difference(String name, String desired, String served) {}
 }

@@ -6,7 +6,7 @@ import java.util.List;
  * The DNS that the masters keep. {@code GET /v1/dns}.
  *
  * @param zone the zone; empty where the masters keep none
- * @param kept what keeps the zone, and where, as text for people; empty where there is no zone
+ * @param description what keeps the zone, and where, as text for people; empty where there is no zone
  * @param provider how and where the zone is updated
  * @param templates the forms of a group's write name and read name, such as <code>{group}-rw</code>; empty where there is no zone
  * @param groups the DNS names of each group, sorted by group name; only one group's if one was asked for
@@ -14,10 +14,10 @@ import java.util.List;
  */
 public record DnsView(
         String zone,
-        String kept,
+        String description,
         Provider provider,
         List<String> templates,
-        List<GroupNames> groups,
+        List<GroupDns> groups,
         List<Records> records) {
     /** Copies the lists. */
     public DnsView {
@@ -51,9 +51,9 @@ public record DnsView(
      * A group's names.
      *
      * @param group the group
-     * @param names as in {@link GroupView}; {@code state} is {@code none} where nothing is known of them yet
+     * @param dns as in {@link GroupView}; {@code state} is {@code none} where nothing is known of them yet
      */
-    public record GroupNames(String group, DnsNamesView names) {}
+    public record GroupDns(String group, DnsNamesView dns) {}
 
     /**
      * Records of one name and type.

@@ -37,13 +37,13 @@ public record EndpointGroupView(
      * @param site its data centre; empty if none is given
      * @param health the verdict of a quorum of masters: "healthy", "unhealthy" or "unchecked"
      * @param sinceMillis the time of that verdict, on the then leader's wall clock
-     * @param why what the masters said at that time
+     * @param healthReason what the masters said at that time
      * @param served whether clients may be sent to the endpoint
-     * @param byHand the manual order: {@code drained}, {@code held in} or {@code held out}; empty if there is none
-     * @param by the operator who gave that order; empty if there is none
+     * @param override the manual order: {@code drained}, {@code held in} or {@code held out}; empty if there is none
+     * @param actor the operator who gave that order; empty if there is none
      * @param reason the reason for that order; empty if there is none
      * @param sharePerMille the endpoint's part of all traffic, in thousandths
-     * @param findings each master's present finding; empty where a follower is asked
+     * @param checkResults each master's present finding; empty where a follower is asked
      */
     public record EndpointView(
             String name,
@@ -51,16 +51,16 @@ public record EndpointGroupView(
             String site,
             String health,
             long sinceMillis,
-            String why,
+            String healthReason,
             boolean served,
-            String byHand,
-            String by,
+            String override,
+            String actor,
             String reason,
             int sharePerMille,
-            List<CheckResult> findings) {
+            List<CheckResult> checkResults) {
         /** Copies the list. */
         public EndpointView {
-            findings = List.copyOf(findings);
+            checkResults = List.copyOf(checkResults);
         }
     }
 
@@ -68,8 +68,8 @@ public record EndpointGroupView(
      * One master's finding about an endpoint.
      *
      * @param master the master's name
-     * @param says "healthy", "unhealthy" or "unknown"
+     * @param result "healthy", "unhealthy" or "unknown"
      * @param detail the result of the master's last check; empty if it reports none
      */
-    public record CheckResult(String master, String says, String detail) {}
+    public record CheckResult(String master, String result, String detail) {}
 }

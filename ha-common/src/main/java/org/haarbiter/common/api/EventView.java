@@ -8,22 +8,22 @@ import java.util.TreeMap;
  * One line of the switch log: one committed entry.
  *
  * @param index the entry's index in the Raft log
- * @param wallMillis the leader's wall clock when it proposed the entry
+ * @param timestampMillis the leader's wall clock when it proposed the entry
  * @param group the group; empty for the whole fleet
  * @param epoch the group's epoch after the entry
  * @param kind e.g. {@code switch-started}
- * @param by the rule or the operator
- * @param text what happened and why
+ * @param actor the rule or the operator
+ * @param message what happened and why
  * @param details evidence, positions and times by name; times end in {@code _micros}
  */
 public record EventView(
         long index,
-        long wallMillis,
+        long timestampMillis,
         String group,
         long epoch,
         String kind,
-        String by,
-        String text,
+        String actor,
+        String message,
         SortedMap<String, String> details) {
     /** Copies the details. */
     public EventView {

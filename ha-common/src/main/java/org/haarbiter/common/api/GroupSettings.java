@@ -8,11 +8,11 @@ import org.jspecify.annotations.Nullable;
  * unchanged.
  *
  * @param policy what the group promises of its writes, and its turn when many groups switch
- * @param classes all its traffic classes, by name
+ * @param trafficClasses all its traffic classes, by name
  */
-public record GroupSettings(PolicyPatch policy, @Nullable List<TrafficClassSpec> classes) {
+public record GroupSettings(PolicyPatch policy, @Nullable List<TrafficClassSpec> trafficClasses) {
     /** Copies the list. */
     public GroupSettings {
-        classes = classes == null ? null : List.copyOf(classes);
+        trafficClasses = trafficClasses == null ? null : List.copyOf(trafficClasses);
     }
 }

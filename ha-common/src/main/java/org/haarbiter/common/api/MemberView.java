@@ -1,6 +1,5 @@
 package org.haarbiter.common.api;
 
-import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
@@ -9,7 +8,9 @@ import org.jspecify.annotations.Nullable;
  * One member of a group: its state in the log, its agent's last report, and its goal.
  *
  * @param name the member
- * @param place the member's server, and where it is
+ * @param site the member's site
+ * @param address the address at which clients and replicas reach the server
+ * @param version the server's version; empty if unknown
  * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator), {@code away} (kept fenced
  *     until its history is known to be part of the primary's) or {@code none} (not part of the group yet)
  * @param state {@code running}, {@code starting}, {@code refusing}, {@code hung}, {@code dead}, {@code unknown}, or {@code silent}
@@ -23,28 +24,21 @@ import org.jspecify.annotations.Nullable;
  */
 public record MemberView(
         String name,
-        @JsonUnwrapped Location place,
+        String site,
+        String address,
+        String version,
         String role,
         String state,
         boolean healthy,
         String detail,
-        @JsonUnwrapped Writes writes,
-        @JsonUnwrapped Replication replication,
-        @JsonUnwrapped Agent agent,
+        Writes writes,
+        Replication replication,
+        Agent agent,
         List<Problem> problems) {
     /** Copies the list. */
     public MemberView {
         problems = List.copyOf(problems);
     }
-
-    /**
-     * The member's server, and where it is.
-     *
-     * @param site the data centre
-     * @param address where clients and replicas reach the member
-     * @param version the server's version; empty while unknown
-     */
-    public record Location(String site, String address, String version) implements Inline {}
 
     /**
      * The source that the member follows, and the data that it holds.
@@ -54,11 +48,11 @@ public record MemberView(
      * @param applying what was received is being applied without error
      * @param received everything the member holds, in the engine's own form
      * @param applied everything the member has applied
-     * @param transactionsBehind how many of the primary's transactions (or bytes: see {@link GroupView#unit}) the member hasn't
-     *     received, as last heard of both; -1 where that can't be counted
-     * @param transactionsToApply how many received transactions the member hasn't applied: a promotion waits for them; -1 where that
+     * @param transactionsBehind how many of the primary's transactions (or bytes: see {@link GroupView.Guarantees#unit}) the member hasn't
+     *     received, as last heard of both; null where that can't be counted
+     * @param transactionsToApply how many received transactions the member hasn't applied: a promotion waits for them; null where that
      *     isn't known
-     * @param lagMillis the member's lag; -1 where unknown
+     * @param lagMillis the member's lag; null where unknown
      */
     public record Replication(
             String source,
@@ -66,10 +60,9 @@ public record MemberView(
             boolean applying,
             String received,
             String applied,
-            long transactionsBehind,
-            long transactionsToApply,
-            long lagMillis)
-            implements Inline {}
+            @Nullable Long transactionsBehind,
+            @Nullable Long transactionsToApply,
+            @Nullable Long lagMillis) {}
 
     /**
      * Whether the member takes writes, and on what terms.
@@ -77,34 +70,33 @@ public record MemberView(
      * @param writable a client's write would be accepted, when last heard
      * @param sealedEpoch the epoch since which the member is cut off from its source; 0 if it isn't
      * @param fencedEpoch the epoch since which the member refuses clients' writes; 0 if it doesn't
-     * @param openEpoch the epoch under which the member takes writes; 0 if it doesn't
-     * @param leaseEndsMillis when the newest lease that the member can have has surely run out; 0 if it has none or the lease has run
-     *     out, -1 if the answering master doesn't lead
-     * @param acknowledgers replicas that acknowledge the member's commits now; -1 where unknown
-     * @param acknowledgersRequired how many acknowledgements the member's commits wait for
+     * @param writableEpoch the epoch under which the member takes writes; 0 if it doesn't
+     * @param leaseRemainingMillis when the newest lease that the member can have has surely run out; 0 if it has none or the lease has run
+     *     out, null if the answering master doesn't lead
+     * @param syncReplicas replicas that acknowledge the member's commits now; null where unknown
+     * @param requiredAcks how many acknowledgements the member's commits wait for
      */
     public record Writes(
             boolean writable,
             long sealedEpoch,
             long fencedEpoch,
-            long openEpoch,
-            long leaseEndsMillis,
-            int acknowledgers,
-            int acknowledgersRequired)
-            implements Inline {}
+            long writableEpoch,
+            @Nullable Long leaseRemainingMillis,
+            @Nullable Integer syncReplicas,
+            int requiredAcks) {}
 
     /**
      * The member's agent.
      *
-     * @param heardMillisAgo how long ago the member's agent was last heard; -1 for never
+     * @param lastSeenMillisAgo how long ago the member's agent was last heard; null for never
      * @param electable settings allow the member's automatic promotion
-     * @param guard what a service manager does when the member's agent dies or stands still, as a sentence; empty while nothing was
+     * @param watchdog what a service manager does when the member's agent dies or stands still, as a sentence; empty while nothing was
      *     heard
      * @param goal the leader's goal for the member; null if the member was never heard
      */
     public record Agent(
-            long heardMillisAgo,
+            @Nullable Long lastSeenMillisAgo,
             boolean electable,
-            String guard,
-            @Nullable GoalView goal) implements Inline {}
+            String watchdog,
+            @Nullable GoalView goal) {}
 }

@@ -1,7 +1,7 @@
 package org.haarbiter.common.api;
 
-import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The plan of a switch: what it would do to a group now. Nothing is carried out. {@code GET /v1/groups/NAME/plan}.
@@ -12,12 +12,12 @@ import java.util.List;
  * @param primary the member that takes writes
  * @param to the member that would take over; empty if none would
  * @param accepted whether the switch would begin
- * @param sentence what the arbiter would answer to the command
+ * @param message what the arbiter would answer to the command
  * @param candidates all other members, the best first
  * @param loss what would be lost, as a sentence
- * @param names the DNS names that would lead elsewhere once all is done
+ * @param dnsChanges the DNS names that would lead elsewhere once all is done
  * @param outage the time without writes that is expected
- * @param wallMillis when the plan was made
+ * @param timestampMillis when the plan was made
  */
 public record PlanView(
         String group,
@@ -26,45 +26,45 @@ public record PlanView(
         String primary,
         String to,
         boolean accepted,
-        String sentence,
+        String message,
         List<Candidate> candidates,
         String loss,
-        List<DnsChange> names,
-        @JsonUnwrapped Outage outage,
-        long wallMillis) {
+        List<DnsChange> dnsChanges,
+        Outage outage,
+        long timestampMillis) {
     /** Copies the lists. */
     public PlanView {
         candidates = List.copyOf(candidates);
-        names = List.copyOf(names);
+        dnsChanges = List.copyOf(dnsChanges);
     }
 
     /**
      * The time without writes that is expected.
      *
-     * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; -1 if there was
+     * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; null if there was
      *     none
-     * @param expectation that duration as a sentence
+     * @param description that duration as a sentence
      */
-    public record Outage(long expectedMillis, String expectation) implements Inline {}
+    public record Outage(@Nullable Long expectedMillis, String description) {}
 
     /**
      * A member that might take over.
      *
-     * @param able whether the member could take over now
+     * @param eligible whether the member could take over now
      * @param electable whether the member may be chosen automatically; other members must be named
-     * @param lacks how much the member lacks of what the primary was heard to have, in the group's unit; -1 where that isn't known
-     * @param unit what {@code lacks} counts: {@code transactions} or {@code bytes}
-     * @param refusal why the member can't take over; empty if it can
+     * @param missing how much the member lacks of what the primary was heard to have, in the group's unit; null where that isn't known
+     * @param unit what {@code missing} counts: {@code transactions} or {@code bytes}
+     * @param ineligibleReason why the member can't take over; empty if it can
      */
     public record Candidate(
             String member,
             String site,
             String address,
-            boolean able,
+            boolean eligible,
             boolean electable,
-            long lacks,
+            @Nullable Long missing,
             String unit,
-            String refusal) {}
+            String ineligibleReason) {}
 
     /** Where a name leads before and after. */
     public record DnsChange(String name, List<String> before, List<String> after) {

@@ -8,8 +8,8 @@ import java.util.List;
  * @param engine the engine that the group's agents must report
  * @param durability the durability that the group will promise, with its limits
  * @param members the addresses of all its servers
- * @param awaited the addresses that no agent speaks for now; adoption waits for them
- * @param by the operator who announced the group
+ * @param pendingMembers the addresses that no agent speaks for now; adoption waits for them
+ * @param actor the operator who announced the group
  * @param reason the reason for the announcement
  * @param sinceMillis the time of the announcement, on the leader's wall clock then; ms since 1970
  */
@@ -17,13 +17,13 @@ public record RegistrationView(
         String engine,
         String durability,
         List<String> members,
-        List<String> awaited,
-        String by,
+        List<String> pendingMembers,
+        String actor,
         String reason,
         long sinceMillis) {
     /** Copies the lists. */
     public RegistrationView {
         members = List.copyOf(members);
-        awaited = List.copyOf(awaited);
+        pendingMembers = List.copyOf(pendingMembers);
     }
 }

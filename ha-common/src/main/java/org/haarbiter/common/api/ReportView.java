@@ -7,7 +7,7 @@ import java.util.List;
  * of the switches in the switch log; see {@link OutageView}.
  *
  * @param cluster the arbiter's identity
- * @param answeredBy the master from whose switch log the report is made
+ * @param respondingMaster the master from whose switch log the report is made
  * @param fromMillis wall clock of the beginning: the requested time, or the beginning of that master's switch log if that is later
  * @param toMillis wall clock of the end
  * @param groups by name
@@ -17,7 +17,7 @@ import java.util.List;
  */
 public record ReportView(
         String cluster,
-        String answeredBy,
+        String respondingMaster,
         long fromMillis,
         long toMillis,
         List<Row> groups,
@@ -39,8 +39,8 @@ public record ReportView(
      * @param observedMillis the time that counts; for a site, the sum over its groups
      * @param downMillis the time without writes
      * @param failures the number of unplanned outages
-     * @param planned the number of planned switches, and of switches that were given up
-     * @param longestMillis the duration of the longest single outage
+     * @param switchovers the number of planned switches, and of switches that were given up
+     * @param maxMillis the duration of the longest single outage
      * @param lowerBound true if an outage may have been longer than stated, so that the availability may be lower
      */
     public record Row(
@@ -49,8 +49,8 @@ public record ReportView(
             long observedMillis,
             long downMillis,
             int failures,
-            int planned,
-            long longestMillis,
+            int switchovers,
+            long maxMillis,
             boolean lowerBound) {}
 
     /**
@@ -62,8 +62,8 @@ public record ReportView(
      * @param from the primary before; empty if the switch began before the report's period
      * @param to the primary after; empty while there is none
      * @param outage the whole outage, even if it began before the report's period; up to now if it isn't over
-     * @param over writes are taken again
-     * @param by the rule or the operator; empty if the switch began before the report's period
+     * @param ended writes are taken again
+     * @param actor the rule or the operator; empty if the switch began before the report's period
      * @param cause the cause, as a sentence
      */
     public record Outage(
@@ -74,8 +74,8 @@ public record ReportView(
             String from,
             String to,
             OutageView outage,
-            boolean over,
-            String by,
+            boolean ended,
+            String actor,
             String cause) {}
 
     /**
@@ -83,5 +83,5 @@ public record ReportView(
      *
      * @param count the number of switches in which it was measured
      */
-    public record Phase(String name, int count, double medianMillis, double longestMillis) {}
+    public record Phase(String name, int count, double medianMillis, double maxMillis) {}
 }

@@ -23,11 +23,11 @@ public record SiteView(
      *
      * @param stage {@code leaving}; {@code stopped}, where no further group is moved; {@code returning}; {@code return_stopped}
      * @param parallel how many groups may be on the move at the same time
-     * @param by the operator who wants the evacuation
+     * @param actor the operator who wants the evacuation
      * @param reason the reason for it
-     * @param wallMillis since when
+     * @param timestampMillis since when
      */
-    public record EvacuationView(String stage, int parallel, String by, String reason, long wallMillis) {}
+    public record EvacuationView(String stage, int parallel, String actor, String reason, long timestampMillis) {}
 
     /**
      * One group.

@@ -1,6 +1,5 @@
 package org.haarbiter.common.api;
 
-import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -20,8 +19,12 @@ import org.jspecify.annotations.Nullable;
  * @param from the primary before; empty for an adoption
  * @param to the primary after; empty while none was chosen
  * @param safety what was kept of the data
- * @param times when the switch began, and how long it took
- * @param names {@code served} or {@code pending}: whether every DNS server was seen to show this epoch; {@code none} where the
+ * @param outage the time without writes; null for an adoption, which causes none
+ * @param startedAtMillis when the switch's first entry was proposed
+ * @param durationMillis the time from the first entry to the entry that records the new primary as writable; null before that
+ * @param phasesMillis the duration of each phase as the leader measured it, by name, in ms with fractions
+ * @param timeline the measured phases in order; empty if no leader has measured any
+ * @param dns {@code served} or {@code pending}: whether every DNS server was seen to show this epoch; {@code none} where the
  *     arbiter keeps no names, or a later switch's were shown instead
  * @param evidence what was last heard of each member when the switch began
  * @param events the entries, oldest first
@@ -31,67 +34,50 @@ public record SwitchView(
         long epoch,
         String kind,
         String outcome,
-        @JsonUnwrapped Origin origin,
+        Origin origin,
         String from,
         String to,
-        @JsonUnwrapped Safety safety,
-        @JsonUnwrapped Times times,
-        String names,
+        Safety safety,
+        @Nullable OutageView outage,
+        long startedAtMillis,
+        @Nullable Long durationMillis,
+        SortedMap<String, Double> phasesMillis,
+        List<Span> timeline,
+        String dns,
         SortedMap<String, String> evidence,
         List<EventView> events) {
     /** Copies the collections. */
     public SwitchView {
         evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
         events = List.copyOf(events);
+        phasesMillis = Collections.unmodifiableSortedMap(new TreeMap<>(phasesMillis));
+        timeline = List.copyOf(timeline);
     }
 
     /**
      * What set the switch off.
      *
      * @param trigger what set the switch off, e.g. {@code PRIMARY_DEAD}; empty for an adoption
-     * @param by the rule or the operator
+     * @param actor the rule or the operator
      * @param cause the cause, as a sentence
      * @param site the old primary's data centre; empty if the group no longer has that member
      * @param drill true if a drill caused the switch
      */
-    public record Origin(String trigger, String by, String cause, String site, boolean drill) implements Inline {}
+    public record Origin(String trigger, String actor, String cause, String site, boolean drill) {}
 
     /**
      * What was kept of the data.
      *
      * @param dataLossAccepted an operator said that acknowledged writes may be lost
      * @param proof why no acknowledged write is lost, or what may be lost; empty while no candidate was chosen
-     * @param upTo the position that was kept; empty while no candidate was chosen
+     * @param targetPosition the position that was kept; empty while no candidate was chosen
      */
-    public record Safety(boolean dataLossAccepted, String proof, String upTo) implements Inline {}
-
-    /**
-     * When the switch began, and how long it took.
-     *
-     * @param outage the time without writes; null for an adoption, which causes none
-     * @param startedWallMillis when the switch's first entry was proposed
-     * @param durationMillis the time from the first entry until the entry saying that the new primary takes writes; -1 before that
-     * @param phasesMillis durations as the leader measured them, by name, in ms with fractions
-     * @param timeline the measured phases in their order; empty if no leader has measured any
-     */
-    public record Times(
-            @Nullable OutageView outage,
-            long startedWallMillis,
-            long durationMillis,
-            SortedMap<String, Double> phasesMillis,
-            List<Span> timeline)
-            implements Inline {
-        /** Copies the phases. */
-        public Times {
-            phasesMillis = Collections.unmodifiableSortedMap(new TreeMap<>(phasesMillis));
-            timeline = List.copyOf(timeline);
-        }
-    }
+    public record Safety(boolean dataLossAccepted, String proof, String targetPosition) {}
 
     /**
      * One phase of a switch in time.
      *
-     * @param name as in {@link Times#phasesMillis}
+     * @param name as in {@link SwitchView#phasesMillis}
      * @param fromMillis when the phase began, in ms since the first phase began
      * @param toMillis when it ended
      */

@@ -535,17 +535,17 @@ public final class AdminServer implements AutoCloseable {
     /** The view of one master. Another master is asked only for a page, which can't go there by itself. */
     private Reply handleMaster(Request request, String name) throws AdminException, InterruptedException {
         MastersView localView = await(backend.masters(true));
-        if (localView.answeredBy().equals(name)) {
+        if (localView.respondingMaster().equals(name)) {
             return json(200, localView);
         }
         MasterView other = localView.masters().stream()
                 .filter(master -> master.name().equals(name) && !master.admin().isEmpty())
                 .findFirst()
                 .orElseThrow(() -> AdminException.notFound("no master '" + name + "' (the settings of "
-                        + localView.answeredBy() + " must name it, and it must vote)"));
+                        + localView.respondingMaster() + " must name it, and it must vote)"));
         if (!request.headers().contains(LeaderProxy.RELAY_HEADER)) {
             throw AdminException.notFound(
-                    "this is master " + localView.answeredBy() + " (ask " + name + " at " + other.admin() + ")");
+                    "this is master " + localView.respondingMaster() + " (ask " + name + " at " + other.admin() + ")");
         }
         return leaderProxy.forward("master " + name, HostPort.parse(other.admin()), request, authenticate(request));
     }
@@ -639,7 +639,7 @@ public final class AdminServer implements AutoCloseable {
             await(backend.masters(true), HEALTH_TIMEOUT_MILLIS);
             return json(200, new TreeMap<>(Map.of("healthy", true, "leading", backend.isLeader())));
         } catch (AdminException e) {
-            return json(503, new TreeMap<>(Map.of("healthy", false, "sentence", String.valueOf(e.getMessage()))));
+            return json(503, new TreeMap<>(Map.of("healthy", false, "message", String.valueOf(e.getMessage()))));
         }
     }
 

@@ -68,12 +68,12 @@ final class AvailabilityReport {
         details.keySet().removeIf(name -> name.startsWith("saw_") || name.equals("evidence"));
         return new AuditEvent(
                 event.index(),
-                event.wallMillis(),
+                event.timestampMillis(),
                 event.group(),
                 event.epoch(),
                 event.kind(),
-                event.by(),
-                event.text(),
+                event.actor(),
+                event.message(),
                 details);
     }
 
@@ -125,7 +125,7 @@ final class AvailabilityReport {
                                     Long.parseLong(value) / 1_000.0);
                 }
             });
-            long atMillis = event.wallMillis();
+            long atMillis = event.timestampMillis();
             switch (Objects.requireNonNull(SwitchStep.of(event))) {
                 case GROUP_ADOPTED -> {
                     sinceMillis = atMillis;
@@ -227,8 +227,8 @@ final class AvailabilityReport {
                     newPrimary,
                     SwitchHistory.outageView(outage, endMillis, null),
                     finished,
-                    startEvent == null ? "" : startEvent.by(),
-                    startEvent == null ? "the switch began before this period" : startEvent.text()));
+                    startEvent == null ? "" : startEvent.actor(),
+                    startEvent == null ? "the switch began before this period" : startEvent.message()));
         }
     }
 

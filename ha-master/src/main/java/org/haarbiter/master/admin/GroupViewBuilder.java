@@ -167,26 +167,26 @@ final class GroupViewBuilder {
         long lag = -1;
         for (MemberView member : members) {
             if (member.role().equals("replica")) {
-                lag = Math.max(lag, member.replication().lagMillis());
+                lag = Math.max(
+                        lag, Objects.requireNonNullElse(member.replication().lagMillis(), -1L));
             }
         }
         return new GroupSummary(
                 name,
                 engine(),
                 state.label(),
-                new GroupSummary.Writer(
-                        primary,
-                        group == null ? "" : group.primaryMember().address().toString(),
-                        group == null ? "" : group.primaryMember().site()),
+                primary,
+                group == null ? "" : group.primaryMember().address().toString(),
+                group == null ? "" : group.primaryMember().site(),
                 group == null ? 0 : group.epoch(),
                 new GroupSummary.Health(
                         members.size() + snapshot.pendingMembers().size(),
                         (int) members.stream().filter(MemberView::healthy).count(),
-                        lag,
+                        Views.nullIfUnknown(lag),
                         unreachableSites(),
                         members.stream()
                                 .filter(member -> !member.healthy())
-                                .map(member -> member.place().site())
+                                .map(member -> member.site())
                                 .toList()),
                 dns.state(),
                 toStrings(snapshot.pendingMembers()),
@@ -212,7 +212,7 @@ final class GroupViewBuilder {
         Group group = arbiter.state().group(cached.name());
         if (group == null
                 || !masterInfo.groupProblems().apply(cached.name()).isEmpty()
-                || !dnsView(group, masterInfo).state().equals(cached.names())) {
+                || !dnsView(group, masterInfo).state().equals(cached.dns())) {
             return null;
         }
         long lag = -1;
@@ -223,7 +223,8 @@ final class GroupViewBuilder {
         }
         return lag >= HIGH_LAG_MILLIS
                 ? null
-                : cached.withLagAndLastSwitch(lag, masterInfo.lastSwitch().apply(cached.name()));
+                : cached.withLagAndLastSwitch(
+                        Views.nullIfUnknown(lag), masterInfo.lastSwitch().apply(cached.name()));
     }
 
     private List<AddressChange> addressChanges() {
@@ -240,8 +241,8 @@ final class GroupViewBuilder {
 
     private List<String> unreachableSites() {
         TreeMap<String, Boolean> unreachable = new TreeMap<>();
-        members.forEach(member ->
-                unreachable.merge(member.place().site(), member.state().equals("silent"), Boolean::logicalAnd));
+        members.forEach(
+                member -> unreachable.merge(member.site(), member.state().equals("silent"), Boolean::logicalAnd));
         unreachable.values().removeIf(all -> !all);
         return List.copyOf(unreachable.keySet());
     }
@@ -251,14 +252,12 @@ final class GroupViewBuilder {
                 name,
                 engine(),
                 state.label(),
-                new GroupView.Stage(
-                        group == null ? 0 : group.epoch(),
-                        group == null ? "none" : phaseName(group.phase()),
-                        phaseDetail(),
-                        group == null
-                                ? 0
-                                : millis(snapshot.nowNanos()
-                                        - snapshot.timestamps().phaseSinceNanos())),
+                group == null ? 0 : group.epoch(),
+                group == null ? "none" : phaseName(group.phase()),
+                phaseDetail(),
+                group == null
+                        ? 0
+                        : millis(snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos()),
                 group == null ? "" : group.primary(),
                 new GroupView.Guarantees(
                         group == null ? "" : group.policy().describe(group.positionKind()),
@@ -269,12 +268,11 @@ final class GroupViewBuilder {
                         group == null ? 0 : group.desiredAcks(),
                         group == null ? List.of() : List.copyOf(group.peers()),
                         group == null ? "" : agentLossProtection(group)),
-                new GroupView.Overrides(
-                        snapshot.fleet().ownerCluster(),
-                        registration(),
-                        Views.pauseView(pause(), pauseScope()),
-                        group == null ? null : settings(group),
-                        scheduledSwitchover()),
+                snapshot.fleet().ownerCluster(),
+                registration(),
+                Views.pauseView(pause(), pauseScope()),
+                group == null ? null : settings(group),
+                scheduledSwitchover(),
                 members,
                 dns,
                 problems,
@@ -767,8 +765,8 @@ final class GroupViewBuilder {
                                     + " replica(s) must acknowledge, "
                                     + Math.max(0, lastReport.report().syncReplicas()) + " do");
         }
-        long leaseMillis = leaseRemainingMillis(primary);
-        if (leaseMillis > 0) {
+        Long leaseMillis = leaseRemainingMillis(primary);
+        if (leaseMillis != null && leaseMillis > 0) {
             messages.add("permission: " + primary + " may write for at most " + leaseMillis
                     + " ms more unless it is renewed; a silent primary is replaced after that");
         }
@@ -996,7 +994,7 @@ final class GroupViewBuilder {
                     dnsStatus.epoch(),
                     group.dns().publishedEpoch(),
                     dnsStatus.detail(),
-                    withTrafficClasses(group, dnsStatus.wanted()),
+                    withTrafficClasses(group, dnsStatus.desired()),
                     dnsStatus.servers());
         }
         // Only a leader publishes; what it once published, the log tells every master.
@@ -1057,10 +1055,9 @@ final class GroupViewBuilder {
         Goal goal = arbiter.goal(name, member);
         return new MemberView(
                 member,
-                new MemberView.Location(
-                        recorded == null ? report.site() : recorded.site(),
-                        (recorded == null ? report.address() : recorded.address()).toString(),
-                        report.version()),
+                recorded == null ? report.site() : recorded.site(),
+                (recorded == null ? report.address() : recorded.address()).toString(),
+                report.version(),
                 role,
                 fresh ? Views.label(report.state()) : unattached != null ? Views.label(unattached.state()) : "silent",
                 isHealthy(role, lastReport),
@@ -1071,7 +1068,7 @@ final class GroupViewBuilder {
                         report.fencedEpoch(),
                         report.writableEpoch(),
                         leaseRemainingMillis(member),
-                        report.syncReplicas(),
+                        report.syncReplicas() < 0 ? null : report.syncReplicas(),
                         report.requiredAcks()),
                 new MemberView.Replication(
                         report.source() == null ? "" : report.source().toString(),
@@ -1086,8 +1083,8 @@ final class GroupViewBuilder {
                                         - lastReport.applied().transactions()),
                         // The lag that a server had before it stopped answering says nothing of now.
                         fresh && (report.state() == ServerState.RUNNING || report.state() == ServerState.REFUSING)
-                                ? report.lagMillis()
-                                : -1),
+                                ? Views.nullIfUnknown(report.lagMillis())
+                                : null),
                 new MemberView.Agent(
                         millis(snapshot.nowNanos() - lastReport.arrivedNanos()),
                         recorded == null ? report.electable() : EligibilityCheck.isElectable(snapshot, recorded),
@@ -1161,19 +1158,18 @@ final class GroupViewBuilder {
                         : List.of(escalateIfPrimary(agentUnreachable("since " + masterInfo.name() + " started"), role));
         return new MemberView(
                 member,
-                new MemberView.Location(
-                        recorded != null ? recorded.site() : unattached != null ? unattached.site() : "",
-                        recorded != null
-                                ? recorded.address().toString()
-                                : unattached != null ? unattached.address().toString() : "",
-                        ""),
+                recorded != null ? recorded.site() : unattached != null ? unattached.site() : "",
+                recorded != null
+                        ? recorded.address().toString()
+                        : unattached != null ? unattached.address().toString() : "",
+                "",
                 role,
                 unattached != null ? Views.label(unattached.state()) : "silent",
                 false,
                 "",
-                new MemberView.Writes(false, 0, 0, 0, leaseRemainingMillis(member), -1, 0),
-                new MemberView.Replication("", false, false, "", "", -1, -1, -1),
-                new MemberView.Agent(-1, recorded != null && recorded.electable(), "", null),
+                new MemberView.Writes(false, 0, 0, 0, leaseRemainingMillis(member), null, 0),
+                new MemberView.Replication("", false, false, "", "", null, null, null),
+                new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
                 withSubject(member, found));
     }
 
@@ -1442,30 +1438,30 @@ final class GroupViewBuilder {
                 : extra.minus(group.committedPart(extra));
     }
 
-    private long transactionsBehind(ReceivedReport lastReport) {
+    private @Nullable Long transactionsBehind(ReceivedReport lastReport) {
         ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
         if (primaryReport == null
                 || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
-            return -1;
+            return null;
         }
         if (lastReport.received().covers(primaryReport.received())) {
             // Of a busy primary a replica that was heard a moment later has more.
-            return 0;
+            return 0L;
         }
         return primaryReport.received().covers(lastReport.received())
                 ? primaryReport.received().transactions()
                         - lastReport.received().transactions()
-                : -1;
+                : null;
     }
 
-    private long leaseRemainingMillis(String member) {
+    private @Nullable Long leaseRemainingMillis(String member) {
         if (!arbiter.isLeader()) {
-            return -1;
+            return null;
         }
         Long grantedNanos = snapshot.timestamps().leaseGrantedNanos().get(member);
         boolean isPrimary = group != null && member.equals(group.primary());
         if (grantedNanos == null && !isPrimary) {
-            return 0;
+            return 0L;
         }
         long leaseStartNanos = Math.max(
                 grantedNanos == null ? snapshot.leadership().leaderSinceNanos() : grantedNanos,

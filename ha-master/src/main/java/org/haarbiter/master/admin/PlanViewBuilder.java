@@ -51,13 +51,13 @@ final class PlanViewBuilder {
                     candidate.member().address().toString(),
                     candidate.rejection().isEmpty(),
                     candidate.electable(),
-                    candidate.missing(),
+                    Views.nullIfUnknown(candidate.missing()),
                     group.positionKind().unit(),
                     candidate.rejection()));
         }
         List<Long> durations = pastFailoverMillis(arbiter, masterInfo, group.name(), plan.switchover());
         String kind = plan.switchover() ? "switchover" : "failover";
-        long median = durations.isEmpty() ? -1 : durations.get(durations.size() / 2);
+        Long median = durations.isEmpty() ? null : durations.get(durations.size() / 2);
         Group after = plan.simulate();
         return new PlanView(
                 group.name(),
@@ -115,7 +115,7 @@ final class PlanViewBuilder {
                 continue;
             }
             // The primary serves writes until an operator's switch begins, so there is nothing to detect.
-            OutageView outage = switchView.times().outage();
+            OutageView outage = switchView.outage();
             Long failoverMillis = outage == null ? null : outage.failoverMillis();
             if (failoverMillis != null) {
                 millis.add(failoverMillis);

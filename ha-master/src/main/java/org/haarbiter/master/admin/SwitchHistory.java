@@ -75,7 +75,7 @@ final class SwitchHistory {
                     ATTACHED_KINDS.contains(event.kind()) ? steps.get(new Key(event.group(), event.epoch())) : null;
             return switchEvents != null && switchEvents.add(event);
         });
-        steps.values().removeIf(events -> events.get(0).wallMillis() < query.sinceMillis());
+        steps.values().removeIf(events -> events.get(0).timestampMillis() < query.sinceMillis());
         boolean truncated = groupFilter == null
                 && query.sinceMillis() == 0
                 && query.afterIndex() == 0
@@ -83,7 +83,7 @@ final class SwitchHistory {
         if (truncated) {
             steps.entrySet().removeIf(view -> isMissingStart(state, view.getKey(), view.getValue()));
         }
-        otherEvents.removeIf(event -> event.wallMillis() < query.sinceMillis() || !matches(event, query));
+        otherEvents.removeIf(event -> event.timestampMillis() < query.sinceMillis() || !matches(event, query));
         List<SwitchView> switches = new ArrayList<>();
         steps.forEach((key, events) -> {
             SwitchView view = switchView(state, masterInfo, key, events);
@@ -121,7 +121,7 @@ final class SwitchHistory {
                 selected,
                 events,
                 hasMore,
-                truncated ? history.get(0).wallMillis() : 0);
+                truncated ? history.get(0).timestampMillis() : 0);
     }
 
     /** True if the switch is over, and began before the entries that were read. Its last steps don't say what it was. */
@@ -133,7 +133,7 @@ final class SwitchHistory {
     }
 
     private static int length(EventView event) {
-        return event.text().length()
+        return event.message().length()
                 + event.details().values().stream().mapToInt(String::length).sum();
     }
 
@@ -154,17 +154,17 @@ final class SwitchHistory {
 
     private static boolean matches(SwitchView view, AdminBackend.LogQuery query) {
         String member = query.member();
-        return view.times().startedWallMillis() <= query.untilMillis()
+        return view.startedAtMillis() <= query.untilMillis()
                 && (query.kind() == null || view.kind().equals(query.kind()))
-                && matchesActor(view.origin().by(), query.actor())
+                && matchesActor(view.origin().actor(), query.actor())
                 && (member == null || member.equals(view.from()) || member.equals(view.to()));
     }
 
     private static boolean matches(AuditEvent event, AdminBackend.LogQuery query) {
         String member = query.member();
-        return event.wallMillis() <= query.untilMillis()
+        return event.timestampMillis() <= query.untilMillis()
                 && (query.kind() == null || event.kind().equals(query.kind()))
-                && matchesActor(event.by(), query.actor())
+                && matchesActor(event.actor(), query.actor())
                 && (member == null
                         || member.equals(event.details().get("member"))
                         || event.details().containsKey("address_" + member));
@@ -220,8 +220,8 @@ final class SwitchHistory {
                 outcome(aborted, completed, isCurrentEpoch),
                 new SwitchView.Origin(
                         detail(started, "trigger"),
-                        firstStep == null ? "" : firstStep.by(),
-                        started != null ? started.text() : detail(adopted, "evidence"),
+                        firstStep == null ? "" : firstStep.actor(),
+                        started != null ? started.message() : detail(adopted, "evidence"),
                         oldPrimary == null ? "" : oldPrimary.site(),
                         outage != null && outage.drill()),
                 from,
@@ -230,17 +230,14 @@ final class SwitchHistory {
                         detail(started, "accept_data_loss").equals("true"),
                         detail(chosen, "proof"),
                         detail(chosen, "up_to")),
-                new SwitchView.Times(
-                        outage == null
-                                ? null
-                                : outageView(
-                                        outage,
-                                        completed == null ? null : completed.wallMillis(),
-                                        dnsDelayMillis(phases)),
-                        first.wallMillis(),
-                        completed == null ? -1 : Math.max(0, completed.wallMillis() - first.wallMillis()),
-                        phases,
-                        timeline(phases)),
+                outage == null
+                        ? null
+                        : outageView(
+                                outage, completed == null ? null : completed.timestampMillis(), dnsDelayMillis(phases)),
+                first.timestampMillis(),
+                completed == null ? null : Math.max(0, completed.timestampMillis() - first.timestampMillis()),
+                phases,
+                timeline(phases),
                 dnsState(masterInfo, group, isCurrentEpoch, find(events, SwitchStep.NAMES_PUBLISHED) != null),
                 evidence,
                 // A hook before the switch ended before its first step.
@@ -334,12 +331,12 @@ final class SwitchHistory {
     private static EventView eventView(AuditEvent event) {
         return new EventView(
                 event.index(),
-                event.wallMillis(),
+                event.timestampMillis(),
                 event.group(),
                 event.epoch(),
                 event.kind(),
-                event.by(),
-                event.text(),
+                event.actor(),
+                event.message(),
                 event.details());
     }
 }

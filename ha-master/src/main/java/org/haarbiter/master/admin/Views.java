@@ -150,7 +150,7 @@ public final class Views {
             List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, String group) {
         return SwitchHistory.switches(history, state, masterInfo, group).stream()
                 .filter(view -> view.outcome().equals("completed")
-                        && view.times().outage() != null
+                        && view.outage() != null
                         && !view.from().isEmpty()
                         && !view.from().equals(view.to()))
                 .reduce((earlier, last) -> last)
@@ -159,9 +159,9 @@ public final class Views {
                         view.kind(),
                         view.from(),
                         view.to(),
-                        view.origin().by(),
-                        view.times().startedWallMillis(),
-                        Objects.requireNonNull(view.times().outage()),
+                        view.origin().actor(),
+                        view.startedAtMillis(),
+                        Objects.requireNonNull(view.outage()),
                         view.origin().drill()))
                 .orElse(null);
     }
@@ -231,17 +231,17 @@ public final class Views {
 
     /** The DNS names of all groups, or of one. Any thread may call. */
     public static DnsView dns(ClusterState state, MasterInfo masterInfo, @Nullable String groupFilter) {
-        List<DnsView.GroupNames> groups = new ArrayList<>();
+        List<DnsView.GroupDns> groups = new ArrayList<>();
         for (Group group : state.groups().values()) {
             if (groupFilter == null || group.name().equals(groupFilter)) {
-                groups.add(new DnsView.GroupNames(group.name(), GroupViewBuilder.dnsView(group, masterInfo)));
+                groups.add(new DnsView.GroupDns(group.name(), GroupViewBuilder.dnsView(group, masterInfo)));
             }
         }
         TreeSet<String> endpointGroups = new TreeSet<>(state.endpoints().keySet());
         endpointGroups.addAll(state.removedEndpoints().keySet());
         for (String name : endpointGroups) {
             if (groupFilter == null || name.equals(groupFilter)) {
-                groups.add(new DnsView.GroupNames(
+                groups.add(new DnsView.GroupDns(
                         name,
                         Objects.requireNonNullElse(masterInfo.zone().dnsStatus().apply(name), DnsNamesView.none())));
             }
@@ -396,5 +396,10 @@ public final class Views {
 
     private static int majority(int voters) {
         return voters / 2 + 1;
+    }
+
+    /** Converts a number from the core, where a negative value means unknown, for the API, where null does. */
+    static @Nullable Long nullIfUnknown(long value) {
+        return value < 0 ? null : value;
     }
 }

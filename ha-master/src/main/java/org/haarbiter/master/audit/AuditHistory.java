@@ -77,7 +77,7 @@ public final class AuditHistory {
             long sinceMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> filter, int maxEvents)
             throws IOException {
         List<AuditEvent> recent = state.recentEvents();
-        long oldestMillis = recent.isEmpty() ? Long.MAX_VALUE : recent.get(0).wallMillis();
+        long oldestMillis = recent.isEmpty() ? Long.MAX_VALUE : recent.get(0).timestampMillis();
         ArrayDeque<AuditEvent> older = new ArrayDeque<>();
         // While it isn't full it has everything that ever happened.
         if (recent.size() >= ClusterState.MAX_RECENT_EVENTS && oldestMillis > sinceMillis) {
@@ -94,15 +94,15 @@ public final class AuditHistory {
                             continue;
                         }
                         if (!dropped) {
-                            oldestMillis = Math.min(oldestMillis, event.wallMillis());
+                            oldestMillis = Math.min(oldestMillis, event.timestampMillis());
                         }
-                        AuditEvent retained = event.wallMillis() < sinceMillis ? null : filter.apply(event);
+                        AuditEvent retained = event.timestampMillis() < sinceMillis ? null : filter.apply(event);
                         if (retained != null) {
                             older.add(retained);
                             if (older.size() > maxEvents) {
                                 older.remove();
                                 dropped = true;
-                                oldestMillis = older.getFirst().wallMillis();
+                                oldestMillis = older.getFirst().timestampMillis();
                             }
                         }
                     }
@@ -113,7 +113,7 @@ public final class AuditHistory {
         }
         List<AuditEvent> events = new ArrayList<>(older);
         for (AuditEvent event : recent) {
-            AuditEvent retained = event.wallMillis() < sinceMillis ? null : filter.apply(event);
+            AuditEvent retained = event.timestampMillis() < sinceMillis ? null : filter.apply(event);
             if (retained != null) {
                 events.add(retained);
             }

@@ -38,7 +38,7 @@ final class LastSwitchIndex {
     /** The group's proof, as far as the log was read; null if there is none. */
     WhyView.@Nullable CompletedSwitch get(String group) {
         WhyView.CompletedSwitch lastSwitch = lastSwitches.get(group);
-        return lastSwitch == null || System.currentTimeMillis() - lastSwitch.wallMillis() > MAX_AGE_MILLIS
+        return lastSwitch == null || System.currentTimeMillis() - lastSwitch.timestampMillis() > MAX_AGE_MILLIS
                 ? null
                 : lastSwitch;
     }

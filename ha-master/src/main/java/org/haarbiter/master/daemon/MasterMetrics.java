@@ -213,7 +213,7 @@ final class MasterMetrics {
             SwitchStep step = SwitchStep.of(event);
             WriteOutage outage = step == SwitchStep.SWITCH_COMPLETED ? WriteOutage.of(event) : null;
             if (outage != null) {
-                observe(outage, event.wallMillis());
+                observe(outage, event.timestampMillis());
             }
             if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.NAMES_PUBLISHED) {
                 for (Map.Entry<String, String> detail : event.details().entrySet()) {

@@ -705,7 +705,7 @@ public final class MasterNode implements AutoCloseable {
                             raftAddress(master))
                     .thenAccept(result -> {
                         if (!result.accepted()) {
-                            LOG.warn("the lead stays here: {}", result.sentence());
+                            LOG.warn("the lead stays here: {}", result.message());
                         }
                     });
         }

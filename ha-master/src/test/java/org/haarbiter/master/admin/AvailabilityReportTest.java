@@ -103,7 +103,7 @@ class AvailabilityReportTest {
             assertThat(outage.site()).isEqualTo("north");
             assertThat(outage.to()).isEqualTo("db-2");
             assertThat(outage.planned()).isFalse();
-            assertThat(outage.over()).isTrue();
+            assertThat(outage.ended()).isTrue();
         });
         assertThat(report.groups())
                 .containsExactly(new ReportView.Row("orders", 0.99, 100_000, 1_000, 1, 0, 1_000, false));
@@ -179,7 +179,7 @@ class AvailabilityReportTest {
         ReportView report = AvailabilityReport.of(List.of(), stuck, MASTER_INFO, null, null, 50_000, 100_000);
         assertThat(report.groups().get(0).availability()).isZero();
         assertThat(report.outages())
-                .extracting(entry -> entry.outage().totalMillis(), ReportView.Outage::epoch, ReportView.Outage::over)
+                .extracting(entry -> entry.outage().totalMillis(), ReportView.Outage::epoch, ReportView.Outage::ended)
                 .containsExactly(tuple(90_000L, 2L, false));
     }
 
@@ -200,7 +200,7 @@ class AvailabilityReportTest {
 
         ReportView report = report("");
         assertThat(report.outages())
-                .extracting(entry -> entry.outage().totalMillis(), ReportView.Outage::over)
+                .extracting(entry -> entry.outage().totalMillis(), ReportView.Outage::ended)
                 .containsExactly(tuple(10_000L, false), tuple(10_000L, true));
         assertThat(report.groups().get(0).availability()).isEqualTo(0.8);
     }
@@ -217,6 +217,6 @@ class AvailabilityReportTest {
         assertThat(line.observedMillis()).isEqualTo(50_000);
         assertThat(line.downMillis()).isEqualTo(80);
         assertThat(line.failures()).isZero();
-        assertThat(line.planned()).isOne();
+        assertThat(line.switchovers()).isOne();
     }
 }

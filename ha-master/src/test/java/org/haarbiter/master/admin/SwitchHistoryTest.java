@@ -42,7 +42,7 @@ class SwitchHistoryTest {
     }
 
     private static int length(EventView event) {
-        return event.text().length()
+        return event.message().length()
                 + event.details().values().stream().mapToInt(String::length).sum();
     }
 
@@ -60,7 +60,7 @@ class SwitchHistoryTest {
     @Test
     void truncatesLongTextButKeepsNumericDetails() {
         AuditEvent event = event(1, "switch-started");
-        assertThat(event.text()).hasSizeBetween(1_000, 10_000).endsWith("x...");
+        assertThat(event.message()).hasSizeBetween(1_000, 10_000).endsWith("x...");
         assertThat(event.details().get("up_to")).hasSizeLessThan(10_000);
         assertThat(event.details()).containsEntry("sealed_micros", "1234567");
     }
@@ -68,7 +68,7 @@ class SwitchHistoryTest {
     @Test
     void oversizedResponseKeepsNewestSwitchesAndFlagsMore() throws Exception {
         AuditLogView log = queryLog("switch-started");
-        assertThat(log.more()).isTrue();
+        assertThat(log.hasMore()).isTrue();
         assertThat(log.switches().get(0).epoch()).isEqualTo(ClusterState.MAX_RECENT_EVENTS);
         assertThat(log.switches().stream()
                         .flatMap(view -> view.events().stream())
@@ -88,6 +88,6 @@ class SwitchHistoryTest {
     void truncatedLogReportsCutoffAndOmitsPartialSwitches() throws Exception {
         AuditLogView log = queryLog("names-published");
         assertThat(log.switches()).isEmpty();
-        assertThat(log.cutWallMillis()).isEqualTo(1);
+        assertThat(log.truncatedAtMillis()).isEqualTo(1);
     }
 }

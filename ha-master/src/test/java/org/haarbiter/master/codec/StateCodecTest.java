@@ -352,9 +352,9 @@ class StateCodecTest {
         assertThat(state.recentEvents()).singleElement().satisfies(event -> {
             assertThat(event.kind()).isEqualTo("master-added");
             assertThat(event.index()).isEqualTo(5);
-            assertThat(event.by()).isEqualTo("ann");
+            assertThat(event.actor()).isEqualTo("ann");
             assertThat(event.group()).isEmpty();
-            assertThat(event.text()).isEqualTo("master m4 (10.0.0.4:7101) is added: m1's host is old");
+            assertThat(event.message()).isEqualTo("master m4 (10.0.0.4:7101) is added: m1's host is old");
             assertThat(event.details()).containsEntry("reason", "m1's host is old");
         });
     }

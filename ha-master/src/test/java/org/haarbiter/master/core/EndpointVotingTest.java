@@ -153,7 +153,7 @@ class EndpointVotingTest {
                 .get(arbiter.state().recentEvents().size() - 1);
         assertThat(event.kind()).isEqualTo("endpoints-judged");
         assertThat(event.group()).isEqualTo("web");
-        assertThat(event.text())
+        assertThat(event.message())
                 .isEqualTo("endpoints: c is unhealthy (m1: refused; m3: refused), no clients are sent to it any more");
         assertThat(arbiter.state().dnsIndex()).isEqualTo(event.index());
 
@@ -281,7 +281,7 @@ class EndpointVotingTest {
         AuditEvent event = arbiter.state()
                 .recentEvents()
                 .get(arbiter.state().recentEvents().size() - 1);
-        assertThat(event.text()).contains("clients are sent to it all the same, since fewer than 1 would be left");
+        assertThat(event.message()).contains("clients are sent to it all the same, since fewer than 1 would be left");
     }
 
     @Test

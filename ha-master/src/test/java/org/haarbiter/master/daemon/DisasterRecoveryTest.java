@@ -115,7 +115,7 @@ class DisasterRecoveryTest {
                     AuditEvent event = state.recentEvents().get(1);
                     assertThat(state.fleetPause()).isNotNull();
                     assertThat(event.kind()).isEqualTo("masters-restored");
-                    assertThat(event.by()).isEqualTo("alice");
+                    assertThat(event.actor()).isEqualTo("alice");
                     assertThat(event.index()).isGreaterThan(100_000);
                     assertThat(state.dnsIndex())
                             .as("the zone's serial number")

@@ -555,7 +555,7 @@ final class MasterScenario {
             return;
         }
         AuditEvent event = state.recentEvents().get(state.recentEvents().size() - 1);
-        print("log: " + event.kind() + " by " + event.by() + ": " + event.text());
+        print("log: " + event.kind() + " by " + event.actor() + ": " + event.message());
     }
 
     private void replay(ScenarioLine line) {
@@ -813,7 +813,7 @@ final class MasterScenario {
         }
         Collections.reverse(switches);
         for (SwitchView switchView : switches) {
-            OutageView outage = switchView.times().outage();
+            OutageView outage = switchView.outage();
             print("epoch " + switchView.epoch() + ", " + switchView.kind()
                     + (switchView.origin().drill() ? " (drill)" : "") + ", "
                     + switchView.outcome() + ": "

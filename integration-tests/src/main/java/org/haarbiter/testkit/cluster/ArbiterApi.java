@@ -92,7 +92,7 @@ public final class ArbiterApi {
                         timeout,
                         g -> g.phase().equals("steady")
                                 && open(g)
-                                && g.names().state().equals("served"))
+                                && g.dns().state().equals("served"))
                 .primary();
     }
 
@@ -102,7 +102,7 @@ public final class ArbiterApi {
                 group,
                 "is steady and published",
                 timeout,
-                g -> g.phase().equals("steady") && g.names().state().equals("served"));
+                g -> g.phase().equals("steady") && g.dns().state().equals("served"));
     }
 
     /** Waits until all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
@@ -154,13 +154,13 @@ public final class ArbiterApi {
     public static boolean isRecovered(GroupView group, int members) {
         return group.phase().equals("steady")
                 && open(group)
-                && group.promise().acknowledgers() == group.promise().acknowledgersWanted()
+                && group.guarantees().requiredAcks() == group.guarantees().desiredAcks()
                 && group.members().stream().filter(MemberView::healthy).count() == members
                 && group.members().stream().noneMatch(m -> m.role().equals("away") || !isCaughtUp(group, m))
                 // A cluster has been compared with the primary; one that settings keep from promotion, too.
                 && group.members().stream()
                         .allMatch(m -> m.agent().electable() || m.problems().isEmpty())
-                && group.names().state().equals("served");
+                && group.dns().state().equals("served");
     }
 
     /**
@@ -168,16 +168,18 @@ public final class ArbiterApi {
      * group's whole history to go.
      */
     private static boolean isCaughtUp(GroupView group, MemberView member) {
-        return member.replication().transactionsBehind() >= 0
-                && member.replication().transactionsBehind()
-                                + member.replication().transactionsToApply()
-                        <= (group.promise().unit().equals("bytes") ? MAX_LAG_BYTES : MAX_LAG_TRANSACTIONS);
+        Long behind = member.replication().transactionsBehind();
+        Long toApply = member.replication().transactionsToApply();
+        return behind != null
+                && toApply != null
+                && behind + toApply
+                        <= (group.guarantees().unit().equals("bytes") ? MAX_LAG_BYTES : MAX_LAG_TRANSACTIONS);
     }
 
     private static boolean open(GroupView group) {
         return group.members().stream()
                 .anyMatch(m -> m.name().equals(group.primary())
-                        && m.writes().openEpoch() == group.epoch()
+                        && m.writes().writableEpoch() == group.epoch()
                         && m.writes().writable());
     }
 
@@ -209,7 +211,7 @@ public final class ArbiterApi {
     /** Durations of the newest switch's phases in ms, as the leader measured them. */
     public SortedMap<String, Double> phases(String group) {
         List<SwitchView> switches = switches(group);
-        return switches.isEmpty() ? new TreeMap<>() : switches.get(0).times().phasesMillis();
+        return switches.isEmpty() ? new TreeMap<>() : switches.get(0).phasesMillis();
     }
 
     /** Waits until the group meets the condition. */

@@ -426,7 +426,7 @@ public final class FaultScenarioRunner {
                 ? "no switch"
                 : switches.stream()
                         .map(s -> s.kind() + " " + s.from() + " -> " + s.to() + " ("
-                                + s.origin().trigger() + ", " + s.times().durationMillis() + " ms)")
+                                + s.origin().trigger() + ", " + s.durationMillis() + " ms)")
                         .collect(Collectors.joining(", "));
     }
 

@@ -117,7 +117,7 @@ public final class LargeFleet implements AutoCloseable {
         await(
                 "all groups are well",
                 () -> countGroups(group ->
-                                group.state().equals("ok") && group.names().equals("served"))
+                                group.state().equals("ok") && group.dns().equals("served"))
                         == groups);
     }
 
@@ -175,7 +175,7 @@ public final class LargeFleet implements AutoCloseable {
         await("a master leads", () -> leader() != 0);
         CommandResult result = api.command(command);
         if (!result.accepted()) {
-            throw new IOException("the masters refuse " + command + ": " + result.sentence());
+            throw new IOException("the masters refuse " + command + ": " + result.message());
         }
     }
 

@@ -68,7 +68,7 @@ public final class SiteLossScenario {
     }
 
     private static boolean isHealthy(GroupSummary group) {
-        return group.state().equals("ok") && group.names().equals("served");
+        return group.state().equals("ok") && group.dns().equals("served");
     }
 
     private static boolean hasPrimaryInNorth(GroupSummary group) {
@@ -107,7 +107,7 @@ public final class SiteLossScenario {
                 boolean allServed = status.groups().stream()
                         .filter(group -> !group.name().equals(TestCluster.GROUP))
                         .allMatch(group ->
-                                !hasPrimaryInNorth(group) && group.names().equals("served"));
+                                !hasPrimaryInNorth(group) && group.dns().equals("served"));
                 dnsMillis = Double.isNaN(dnsMillis) && allServed ? millisSince(lossNanos) : dnsMillis;
             }
             if (millisSince(lossNanos) > TIMEOUT.toMillis()) {
@@ -118,7 +118,7 @@ public final class SiteLossScenario {
         }
         for (EventView event : cluster.api().events()) {
             if (event.kind().startsWith("leader-transfer")) {
-                messages.add(event.text());
+                messages.add(event.message());
             }
         }
         return new Outcome(writeMillis.get(), dnsMillis, messages);

@@ -925,7 +925,7 @@ public final class TestCluster implements AutoCloseable {
             }
             message = api.command(
                             new AdminCommand.TransferLeader(raftAddress(master).toString(), "trial", "it begins here"))
-                    .sentence();
+                    .message();
         }
     }
 
@@ -1089,7 +1089,7 @@ public final class TestCluster implements AutoCloseable {
     void switchOver(String group, String to, String reason) throws IOException {
         CommandResult result = api.command(new AdminCommand.Switchover(group, to, 0, 0, "bench", reason));
         if (!result.accepted()) {
-            throw new IOException("the planned switch was refused: " + result.sentence());
+            throw new IOException("the planned switch was refused: " + result.message());
         }
     }
 

@@ -9,22 +9,22 @@ import org.haarbiter.common.model.text.TextSanitizer;
  * One line of the switch log: a committed entry, rendered.
  *
  * @param index the entry's index in the Raft log
- * @param wallMillis the leader's wall clock when it proposed the entry; a label for people
+ * @param timestampMillis the leader's wall clock when it proposed the entry; a label for people
  * @param group the group; empty for the whole fleet
  * @param epoch the group's epoch after the entry
  * @param kind the entry's kind, e.g. {@code switch-started}
- * @param by the rule or the person
- * @param text what happened and why, as a sentence
+ * @param actor the rule or the person
+ * @param message what happened and why, as a sentence
  * @param details evidence, positions and times by name; times end in {@code _micros}
  */
 public record AuditEvent(
         long index,
-        long wallMillis,
+        long timestampMillis,
         String group,
         long epoch,
         String kind,
-        String by,
-        String text,
+        String actor,
+        String message,
         SortedMap<String, String> details) {
     /**
      * The maximum length of the text and the details, in characters. Every master keeps {@link ClusterState#MAX_RECENT_EVENTS} events in its
@@ -38,9 +38,9 @@ public record AuditEvent(
     /** Copies the details. Where all is too long, no text keeps more than its share. */
     public AuditEvent {
         TreeMap<String, String> copy = new TreeMap<>(details);
-        if (text.length() + copy.values().stream().mapToInt(String::length).sum() > MAX_LENGTH) {
+        if (message.length() + copy.values().stream().mapToInt(String::length).sum() > MAX_LENGTH) {
             int maxValueLength = Math.max(MIN_TRUNCATED_LENGTH, MAX_LENGTH / (copy.size() + 1));
-            text = TextSanitizer.truncate(text, maxValueLength);
+            message = TextSanitizer.truncate(message, maxValueLength);
             copy.replaceAll((name, value) -> TextSanitizer.truncate(value, maxValueLength));
         }
         details = Collections.unmodifiableSortedMap(copy);

@@ -224,7 +224,7 @@ public record ClusterState(
      * lacks.
      */
     public ClusterState withNewGeneration(AuditEvent event) {
-        return withSerial(Math.max(event.index(), event.wallMillis() / 1_000), event);
+        return withSerial(Math.max(event.index(), event.timestampMillis() / 1_000), event);
     }
 
     private ClusterState withEndpoints(

@@ -29,7 +29,7 @@ public record Revisions(long newest, List<Long> tokens) {
      */
     Revisions next(AuditEvent event) {
         List<Long> retained = new ArrayList<>(tokens.subList(tokens.size() < MAX_TOKENS ? 0 : 1, tokens.size()));
-        retained.add(token(event.index(), event.wallMillis()));
+        retained.add(token(event.index(), event.timestampMillis()));
         return new Revisions(newest + 1, retained);
     }
 
