@@ -402,4 +402,14 @@ public final class Views {
     static @Nullable Long nullIfUnknown(long value) {
         return value < 0 ? null : value;
     }
+
+    /** Converts a duration from nanoseconds, rounding down. */
+    static long millis(long nanos) {
+        return nanos / 1_000_000;
+    }
+
+    /** Formats a duration for a message, such as {@code 4.2 s}. */
+    static String seconds(long nanos) {
+        return String.format(Locale.ROOT, "%.1f s", nanos / 1e9);
+    }
 }

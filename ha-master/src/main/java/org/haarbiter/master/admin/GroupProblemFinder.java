@@ -1,0 +1,364 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.GroupState;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.state.Durability;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the problems of one group as a whole, merges them with those of its members, and derives the group's state. */
+final class GroupProblemFinder {
+    /** A switch that has made no progress for this long counts as an outage. */
+    private static final long STUCK_MILLIS = 10_000;
+
+    /**
+     * The wait before replicas without an agent are reported. With its usual settings a Redis primary still counts a lost replica for
+     * half this time.
+     */
+    private static final long UNMANAGED_GRACE_MILLIS = 20_000;
+
+    private static final int MAX_NAMED_REPLICAS = 8;
+
+    /**
+     * The group's state and problems.
+     *
+     * @param problems those of the group and its members, worst first
+     */
+    record Diagnosis(GroupState state, List<Problem> problems) {}
+
+    private final ObservedGroup observed;
+    private final String name;
+    private final GroupSnapshot snapshot;
+    private final @Nullable Group group;
+    private final @Nullable Readiness readiness;
+    private final SortedMap<String, ReceivedReport> reports;
+    private final MasterInfo masterInfo;
+    private final DnsNamesView dns;
+    private final List<Problem> problems = new ArrayList<>();
+
+    private GroupProblemFinder(ObservedGroup observed, MasterInfo masterInfo, DnsNamesView dns) {
+        this.observed = observed;
+        this.name = observed.name();
+        this.snapshot = observed.snapshot();
+        this.group = observed.group();
+        this.readiness = observed.readiness();
+        this.reports = observed.reports();
+        this.masterInfo = masterInfo;
+        this.dns = dns;
+    }
+
+    /** Diagnoses the group, given the views of all its members. */
+    static Diagnosis diagnose(
+            ObservedGroup observed, MasterInfo masterInfo, DnsNamesView dns, List<MemberView> members) {
+        return new GroupProblemFinder(observed, masterInfo, dns).diagnose(members);
+    }
+
+    private Diagnosis diagnose(List<MemberView> members) {
+        findGroupProblems();
+        members.forEach(this::addMemberProblems);
+        if (masterInfo.masters().size() == 1) {
+            // The agent reaches the only voter, so the masters that it does not reach can never lead.
+            problems.replaceAll(problem ->
+                    problem.code() == ProblemCode.MASTER_LINK_DOWN ? problem.withSeverity(Severity.INFO) : problem);
+        }
+        // The state is decided before the remaining problems are added: they concern the next failover of a group that
+        // is healthy.
+        GroupState state = computeState(problems.stream().anyMatch(problem -> problem.severity() != Severity.INFO));
+        Pause pause = observed.pause();
+        if (pause != null) {
+            problems.add(Views.pauseProblem("Automatic failover", pause, observed.pauseScope()));
+        }
+        Problem cooldown = group == null ? null : Readiness.cooldown(snapshot);
+        if (cooldown != null) {
+            problems.add(cooldown);
+        }
+        if (group != null && readiness != null && readiness.blockers().isEmpty()) {
+            findBlockedWritesAfterFailover(group);
+        }
+        problems.replaceAll(problem -> problem.subject().isEmpty() ? problem.withSubject(name) : problem);
+        problems.sort(Problem.WORST_FIRST);
+        return new Diagnosis(state, problems);
+    }
+
+    private void addMemberProblems(MemberView memberView) {
+        String member = memberView.name();
+        Pause downtime = group == null ? null : group.maintenance().downtimes().get(member);
+        if (downtime == null) {
+            problems.addAll(memberView.problems());
+        } else {
+            String message = "The member is under maintenance by " + downtime.actor() + Views.untilSuffix(downtime)
+                    + ": " + downtime.reason();
+            problems.add(Remedy.run("To end the downtime", "downtime " + name + " " + member + " --end")
+                    .problem(ProblemCode.MEMBER_IN_DOWNTIME, Severity.INFO, Problem.withPeriod(message))
+                    .withSubject(member));
+            // They are expected, so they neither degrade the group nor raise an alert. A second writer never is.
+            for (Problem problem : memberView.problems()) {
+                problems.add(problem.code() == ProblemCode.SPLIT_BRAIN ? problem : problem.withSeverity(Severity.INFO));
+            }
+        }
+    }
+
+    private GroupState computeState(boolean degraded) {
+        if (group == null) {
+            return GroupState.NOT_ADOPTED;
+        }
+        if (LogRecovery.isOutdated(snapshot)) {
+            boolean writable = reports.keySet().stream()
+                    .anyMatch(member -> observed.isFresh(member)
+                            && Objects.requireNonNull(reports.get(member))
+                                    .report()
+                                    .writable());
+            return writable ? GroupState.DEGRADED : GroupState.DOWN;
+        }
+        boolean primaryWritable = observed.isPrimaryWritable() || observed.isPrimarySeenByReplica();
+        if (!(group.phase() instanceof Phase.Steady)) {
+            boolean stuck =
+                    Views.millis(snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos()) >= STUCK_MILLIS;
+            return stuck && !primaryWritable ? GroupState.DOWN : GroupState.SWITCHING;
+        }
+        if (!primaryWritable || observed.areCommitsBlocked()) {
+            return GroupState.DOWN;
+        }
+        if (degraded) {
+            return GroupState.DEGRADED;
+        }
+        return observed.pause() != null ? GroupState.PAUSED : GroupState.OK;
+    }
+
+    private void findGroupProblems() {
+        problems.addAll(masterInfo.groupProblems().apply(name));
+        Explanation decisive = observed.decisiveRule();
+        Explanation blocking = decisive != null && decisive.outcome().equals("holds") ? decisive : null;
+        if (group == null) {
+            if (blocking != null) {
+                problems.add(blockedProblem(ProblemCode.GROUP_NOT_ADOPTED, "Automatic failover is off: ", blocking));
+            }
+            return;
+        }
+        if (LogRecovery.isOutdated(snapshot)) {
+            problems.add(
+                    blocking == null
+                            ? Problem.critical(
+                                    ProblemCode.LOG_BEHIND_AGENTS,
+                                    "The masters have an older state than the agents, and are catching up.",
+                                    "")
+                            : blockedProblem(ProblemCode.LOG_BEHIND_AGENTS, "Automatic failover is off: ", blocking));
+            return;
+        }
+        if (!(group.phase() instanceof Phase.Steady)) {
+            Explanation pending = observed.pendingRule();
+            String message = "The switch to epoch " + group.epoch() + " has been under way for "
+                    + Views.seconds(snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos())
+                    + (pending == null || pending.reason().isEmpty() ? "" : ": " + pending.reason());
+            Remedy remedy = pending == null ? Remedy.NONE : pending.remedy();
+            problems.add(remedy.problem(
+                    ProblemCode.SWITCH_IN_PROGRESS,
+                    observed.isPrimaryWritable() ? Severity.WARNING : Severity.CRITICAL,
+                    Problem.withPeriod(message)));
+            return;
+        }
+        if (blocking != null && blocking.rule() != Rule.PAUSED) {
+            problems.add(blockedProblem(ProblemCode.FAILOVER_BLOCKED, "Automatic failover is blocked: ", blocking));
+        }
+        if (!observed.isPrimaryWritable() && observed.pause() != null) {
+            problems.add(Remedy.run("To end the pause", "resume " + observed.pauseScope())
+                    .precededBy("Promote a replica with 'hactl promote " + name + " MEMBER --reason ...'.")
+                    .problem(
+                            ProblemCode.FAILOVER_BLOCKED,
+                            Severity.CRITICAL,
+                            group.primary()
+                                    + " is not known to be writable, and the pause blocks automatic failover."));
+        }
+        if (dns.state().equals("pending")) {
+            problems.add(
+                    Problem.warning(
+                            ProblemCode.DNS_PENDING,
+                            Problem.withPeriod("Not every DNS server serves the records of epoch " + group.epoch()
+                                    + " yet" + (dns.detail().isEmpty() ? "" : ": " + dns.detail())),
+                            "If this persists, find the server with 'hactl dns " + name
+                                    + "' and fix it. If the masters were restored or replaced, run 'hactl dns repair --reason ...'."));
+        }
+        findAckProblems(group);
+        findFailoverBlockers(group);
+    }
+
+    /** The problem of a rule that blocks; its message is {@code prefix} followed by the rule's reason. */
+    private static Problem blockedProblem(ProblemCode code, String prefix, Explanation blocking) {
+        return blocking.remedy().problem(code, Severity.CRITICAL, Problem.withPeriod(prefix + blocking.reason()));
+    }
+
+    private void findAckProblems(Group adoptedGroup) {
+        String primary = adoptedGroup.primary();
+        ReceivedReport primaryReport = reports.get(primary);
+        Problem blockedWrites = primaryReport == null || !observed.isPrimaryWritable()
+                ? null
+                : blockedWritesProblem(adoptedGroup, primaryReport.report());
+        if (blockedWrites != null) {
+            problems.add(blockedWrites);
+        } else if (adoptedGroup.durability() == Durability.LOSSLESS
+                // A group without any is an obstacle of the readiness.
+                && adoptedGroup.requiredAcks() > 0
+                && adoptedGroup.requiredAcks() < adoptedGroup.desiredAcks()) {
+            problems.add(Problem.warning(
+                    ProblemCode.TOO_FEW_REQUIRED_ACKS,
+                    "Commits of " + primary + " wait for " + adoptedGroup.requiredAcks()
+                            + " acknowledgement(s) instead of " + adoptedGroup.desiredAcks() + ".",
+                    "Check semi-sync replication on the replicas."));
+        }
+        if (primaryReport != null && adoptedGroup.positionKind().supportsMinReplicas()) {
+            findUnmanagedReplicas(adoptedGroup, primaryReport);
+        }
+    }
+
+    private @Nullable Problem blockedWritesProblem(Group adoptedGroup, MemberReport report) {
+        boolean tooFew = report.syncReplicas() < adoptedGroup.requiredAcks();
+        if (adoptedGroup.requiredAcks() == 0 || !(tooFew || observed.areCommitsBlocked())) {
+            return null;
+        }
+        Remedy remedy = observed.pause() != null
+                ? Remedy.run(
+                        "No member rejoins and no policy applies during a pause. To end it",
+                        "resume " + observed.pauseScope())
+                : Remedy.run("To allow writes without one", "group set " + name + " --on-no-sync-replica degrade");
+        return remedy.precededBy("Bring a replica up.")
+                .problem(
+                        ProblemCode.WRITES_WAITING_FOR_ACKS,
+                        Severity.CRITICAL,
+                        "Writes of " + report.member() + " are blocked: " + adoptedGroup.requiredAcks()
+                                + " replica(s) must acknowledge each, " + Math.max(0, report.syncReplicas())
+                                + " are attached"
+                                + (report.waitingMillis() > 0
+                                        ? ", and one write has waited " + report.waitingMillis() + " ms."
+                                        : "."));
+    }
+
+    /** Adds all obstacles of the readiness. Without a candidate it also adds the blockers that a replica's own problems omit. */
+    private void findFailoverBlockers(Group adoptedGroup) {
+        if (readiness == null) {
+            return;
+        }
+        problems.addAll(readiness.blockers());
+        if (!readiness.candidates().isEmpty()) {
+            return;
+        }
+        for (Member replica : observed.reachableReplicas()) {
+            if (!EligibilityCheck.isAllowedBySettings(snapshot, replica)) {
+                problems.add(Problem.warning(
+                                ProblemCode.PROMOTION_DISABLED,
+                                "The settings of the member forbid its promotion.",
+                                "Set 'electable' in its agent's settings, or a replica-priority above 0 on Redis.")
+                        .withSubject(replica.name()));
+            }
+            ReceivedReport lastReport = reports.get(replica.name());
+            String lagViolation = lastReport == null || adoptedGroup.durability() != Durability.BOUNDED
+                    ? null
+                    : snapshot.lagLimitViolation(lastReport);
+            if (lagViolation != null) {
+                problems.add(Problem.warning(
+                                ProblemCode.REPLICATION_LAG_HIGH,
+                                "The replica is not within the group's lag limits: " + lagViolation + ".",
+                                "Let the replica catch up, or raise the limits with 'hactl group set'.")
+                        .withSubject(replica.name()));
+            }
+        }
+    }
+
+    /** Reports a failover that would succeed but leave the new primary without a sync replica, unless the operator has chosen a policy. */
+    private void findBlockedWritesAfterFailover(Group adoptedGroup) {
+        List<Member> replicas = observed.reachableReplicas();
+        if (!adoptedGroup.isLosslessByAcks()
+                || adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.WAIT
+                || replicas.size() != 1
+                || !(adoptedGroup.phase() instanceof Phase.Steady)
+                || !observed.isPrimaryWritable()) {
+            return;
+        }
+        // A downtime is expected to reduce redundancy, and must not raise an alert.
+        boolean inDowntime = adoptedGroup.maintenance().downtimes().keySet().stream()
+                .anyMatch(member -> !member.equals(replicas.get(0).name()));
+        problems.add(Remedy.run(
+                        "To continue without a replica after "
+                                + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms",
+                        "group set " + name + " --on-no-sync-replica degrade")
+                .precededBy("Add or restore a member, or accept the wait with '--on-no-sync-replica block'.")
+                .problem(
+                        ProblemCode.NO_SYNC_REPLICA_AFTER_FAILOVER,
+                        inDowntime ? Severity.INFO : Severity.WARNING,
+                        "After a failover to " + replicas.get(0).name()
+                                + ", no replica would be left to acknowledge its commits, so writes would wait until"
+                                + " another member is back."));
+    }
+
+    /** Reports the replicas of a Redis primary that have had no agent for a while. */
+    private void findUnmanagedReplicas(Group adoptedGroup, ReceivedReport primaryReport) {
+        long sinceNanos = Math.max(
+                primaryReport.since().syncReplicasNanos(), snapshot.timestamps().phaseSinceNanos());
+        if (Views.millis(snapshot.nowNanos() - sinceNanos) < UNMANAGED_GRACE_MILLIS) {
+            return;
+        }
+        ReplicaConnections replicas = primaryReport.report().ackStatus().replicas();
+        List<String> addresses = new ArrayList<>();
+        replicas.connections().forEach(connection -> addresses.add(connection.address()));
+        int unmanaged =
+                replicas.known() ? addresses.size() : primaryReport.report().syncReplicas();
+        TreeMap<String, HostPort> members = new TreeMap<>();
+        adoptedGroup.replicas().forEach(replica -> members.put(replica.name(), replica.address()));
+        // One that takes a copy, or is about to join.
+        reports.forEach((member, lastReport) -> {
+            if (adoptedGroup
+                    .primaryMember()
+                    .address()
+                    .equals(lastReport.report().source())) {
+                members.put(member, lastReport.report().address());
+            }
+        });
+        for (Map.Entry<String, HostPort> member : members.entrySet()) {
+            ReceivedReport lastReport = reports.get(member.getKey());
+            boolean disconnected = lastReport != null
+                    && observed.isFresh(member.getKey())
+                    && !lastReport.report().receiving()
+                    && Views.millis(snapshot.nowNanos() - lastReport.since().stateNanos()) >= UNMANAGED_GRACE_MILLIS;
+            // The primary may know a member by another address, so only a disconnected member explains no connection.
+            if (addresses.remove(member.getValue().toString()) || !disconnected) {
+                unmanaged--;
+            }
+        }
+        if (unmanaged > 0) {
+            String addressList = (unmanaged < addresses.size() ? "among " : "")
+                    + addresses.stream().limit(MAX_NAMED_REPLICAS).collect(Collectors.joining(", "));
+            problems.add(Problem.warning(
+                    ProblemCode.UNMANAGED_REPLICAS,
+                    unmanaged + " replica(s) of " + adoptedGroup.primary() + " are not members of the group"
+                            + (addresses.isEmpty() ? "" : " (" + addressList + ")")
+                            + ". min-replicas-to-write and WAIT count them, but they cannot take over.",
+                    "Find them with INFO replication on " + adoptedGroup.primary()
+                            + ". Start ha-agent beside each, or run there: REPLICAOF NO ONE"));
+        }
+    }
+}

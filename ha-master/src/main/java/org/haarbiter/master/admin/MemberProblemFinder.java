@@ -1,0 +1,422 @@
+package org.haarbiter.master.admin;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/** Finds the problems of each member of one group: those of its agent, its server and its replication. */
+final class MemberProblemFinder {
+    /**
+     * The lag from which a replica is reported, since a candidate opens only once it has applied what it received. Orchestrator uses the
+     * same threshold.
+     */
+    static final long HIGH_LAG_MILLIS = 10_000;
+
+    private static final String DISK_FULL_REMEDY = "Free space on its full disk first.";
+
+    private final ObservedGroup observed;
+    private final String name;
+    private final GroupSnapshot snapshot;
+    private final @Nullable Group group;
+    private final SortedMap<String, ReceivedReport> reports;
+    private final Arbiter arbiter;
+    private final MasterInfo masterInfo;
+
+    MemberProblemFinder(ObservedGroup observed, Arbiter arbiter, MasterInfo masterInfo) {
+        this.observed = observed;
+        this.name = observed.name();
+        this.snapshot = observed.snapshot();
+        this.group = observed.group();
+        this.reports = observed.reports();
+        this.arbiter = arbiter;
+        this.masterInfo = masterInfo;
+    }
+
+    /**
+     * Returns a member's problems, worst first, with the member as their subject.
+     *
+     * @param recorded the member in the Raft state; null if it has not joined
+     * @param role the result of {@link ObservedGroup#role}
+     */
+    List<Problem> find(String member, @Nullable Member recorded, String role) {
+        ReceivedReport lastReport = reports.get(member);
+        List<Problem> found =
+                lastReport == null ? findWithoutReport(member, role) : findInReport(member, recorded, role, lastReport);
+        return Views.worstFirst(
+                found.stream().map(problem -> problem.withSubject(member)).toList());
+    }
+
+    private List<Problem> findWithoutReport(String member, String role) {
+        MemberReport unattached = snapshot.agents().unattached().get(member);
+        // A master that has only just started hasn't had time to hear of anybody.
+        boolean justStarted =
+                snapshot.nowNanos() - snapshot.leadership().listeningSinceNanos() < observed.heartbeatTimeoutNanos();
+        return unattached != null
+                ? List.of(escalateIfPrimary(unattachedProblem(unattached), role))
+                : justStarted
+                        ? List.of()
+                        : List.of(escalateIfPrimary(agentUnreachable("since " + masterInfo.name() + " started"), role));
+    }
+
+    private List<Problem> findInReport(
+            String member, @Nullable Member recorded, String role, ReceivedReport lastReport) {
+        MemberReport report = lastReport.report();
+        boolean fresh = observed.isFresh(member);
+        List<Problem> found = new ArrayList<>();
+        MemberReport unattached = snapshot.agents().unattached().get(member);
+        if (!fresh && unattached != null) {
+            found.add(escalateIfPrimary(unattachedProblem(unattached), role));
+        } else if (!fresh) {
+            found.add(escalateIfPrimary(
+                    unreachableProblem(member, Views.seconds(snapshot.nowNanos() - lastReport.arrivedNanos())), role));
+        } else {
+            Problem stateProblem = stateProblem(report, role);
+            if (stateProblem != null) {
+                found.add(escalateIfPrimary(stateProblem, role));
+            } else if (!LogRecovery.isOutdated(snapshot)) {
+                // The roles in an outdated log would lead to harmful advice, such as to rebuild the newest primary.
+                findRoleProblems(role, lastReport, found);
+            }
+            if (recorded != null && lastReport.addressDiffers(recorded)) {
+                found.add(addressChangedProblem(recorded, lastReport, role));
+            }
+            found.addAll(report.problems());
+            report.eligibility()
+                    .blockers()
+                    .forEach(blocker -> found.add(role.equals("primary") ? blocker : asPromotionBlocker(blocker)));
+            report.eligibility()
+                    .connectivityFailures()
+                    .forEach((other, reason) -> found.add(Problem.warning(
+                            ProblemCode.REPLICATION_SOURCE_UNREACHABLE,
+                            Problem.withPeriod(
+                                    "This member could not replicate from " + other + ": " + reason.reason()),
+                            reason.rejected()
+                                    ? "Fix the replication account on " + other + "."
+                                    : "Check the server of " + other + " and the network path to it.")));
+        }
+        return found;
+    }
+
+    /** Describes a member's silence. In a cluster, other nodes may still be heard while the node that spoke for it is silent. */
+    private Problem unreachableProblem(String member, String duration) {
+        List<String> nodes = arbiter.describeNodes(name, member, snapshot.nowNanos());
+        return nodes.isEmpty()
+                ? agentUnreachable("for " + duration)
+                : Problem.warning(
+                        ProblemCode.NO_ELECTED_NODE,
+                        Problem.withPeriod("No elected node has reported for " + duration
+                                + ": the cluster has none, or its agent cannot reach the masters. Of the nodes, "
+                                + String.join("; ", nodes)),
+                        "Start the missing nodes, or the agent beside the elected node.");
+    }
+
+    private static Problem agentUnreachable(String since) {
+        return Problem.warning(
+                ProblemCode.AGENT_UNREACHABLE,
+                "No heartbeat has arrived from the agent " + since + ".",
+                "Check that ha-agent is running, and that its log shows no errors connecting to the masters.");
+    }
+
+    /** Describes a server that its agent hasn't reached. The agent runs, so nobody needs to look for it. */
+    private static Problem unattachedProblem(MemberReport unattached) {
+        if (unattached.state() == ServerState.REFUSING) {
+            return Problem.warning(
+                    ProblemCode.SERVER_REJECTS_CLIENTS,
+                    Problem.withPeriod(
+                            "The server has rejected its agent since the agent started: " + unattached.detail()),
+                    "Remove the cause. The agent connects automatically.");
+        }
+        return Problem.warning(
+                ProblemCode.AGENT_NOT_CONNECTED,
+                Problem.withPeriod(
+                        "The agent has not connected to its server since it started: " + unattached.detail()),
+                "Start the server, or correct the address and account in the agent's settings.");
+    }
+
+    /** The problem of a member that is not known to be running. It is critical on the primary. */
+    private static Problem escalateIfPrimary(Problem problem, String role) {
+        return role.equals("primary") ? problem.withSeverity(Severity.CRITICAL) : problem;
+    }
+
+    private static @Nullable Problem stateProblem(MemberReport report, String role) {
+        String detail = Problem.withPeriod(report.detail().isEmpty() ? "" : ": " + report.detail());
+        return switch (report.state()) {
+            case RUNNING -> null;
+            case UNKNOWN ->
+                Problem.warning(
+                        ProblemCode.SERVER_STATE_UNKNOWN,
+                        "The agent cannot determine the server's state" + detail,
+                        "Check the agent's log.");
+            case STARTING ->
+                Problem.warning(
+                        ProblemCode.SERVER_STARTING,
+                        "The server is starting" + detail,
+                        "Wait, or check its error log.");
+            case REFUSING ->
+                Problem.warning(
+                        ProblemCode.SERVER_REJECTS_CLIENTS,
+                        "The server rejects clients or writes" + detail,
+                        "Remove the cause. The member recovers automatically.");
+            case HUNG ->
+                Problem.warning(
+                        ProblemCode.SERVER_HUNG,
+                        "The server is hung" + detail,
+                        role.equals("primary") ? "" : "Check its disk and its error log, and restart it.");
+            case DEAD ->
+                Problem.warning(
+                        ProblemCode.SERVER_DOWN,
+                        "The server has exited" + detail,
+                        "Check its error log and restart it. It starts read-only and rejoins automatically.");
+        };
+    }
+
+    private Problem addressChangedProblem(Member recorded, ReceivedReport lastReport, String role) {
+        Severity severity = Severity.WARNING;
+        String impact = "The member gets no readers and cannot be promoted.";
+        if (!lastReport.hasMovedFrom(recorded)) {
+            impact = "No node of the cluster has the recorded address, which hooks and other clusters' agents use.";
+        } else if (role.equals("primary")) {
+            severity = Severity.CRITICAL;
+            impact = "Replicas and DNS records still use the recorded address.";
+        }
+        return Remedy.confirmAddress(snapshot, recorded.name())
+                .problem(
+                        ProblemCode.MEMBER_ADDRESS_CHANGED,
+                        severity,
+                        "The agent reports the address " + lastReport.report().address() + ", but " + recorded.address()
+                                + " is recorded. " + impact);
+    }
+
+    /** A replica's promotion blocker, with a message that says that it is one. */
+    private static Problem asPromotionBlocker(Problem blocker) {
+        return new Problem(
+                blocker.code(),
+                blocker.severity(),
+                blocker.subject(),
+                blocker.message() + " This blocks automatic promotion.",
+                blocker.remedy(),
+                blocker.command());
+    }
+
+    private void findRoleProblems(String role, ReceivedReport lastReport, List<Problem> found) {
+        MemberReport report = lastReport.report();
+        if (group == null) {
+            return;
+        }
+        if (report.writable() && !role.equals("primary")) {
+            found.add(Problem.critical(
+                    ProblemCode.SPLIT_BRAIN,
+                    "The server is writable but is not the primary. Its agent has been told to fence it.",
+                    "Check the agent's log."));
+        }
+        OperatorOverrides.Fenced command =
+                group.maintenance().overrides().fenced().get(report.member());
+        if (command != null) {
+            found.add(Remedy.run("To return it to service", "unfence " + name + " " + report.member())
+                    .problem(
+                            ProblemCode.MEMBER_OUT_OF_SERVICE,
+                            Severity.WARNING,
+                            Problem.withPeriod("The member was taken out of service by " + command.actor() + ": "
+                                    + command.reason())));
+            return;
+        }
+        boolean steady = group.phase() instanceof Phase.Steady;
+        if (role.equals("primary")) {
+            if (steady && !observed.isPrimaryWritable()) {
+                found.add(Problem.critical(
+                        ProblemCode.PRIMARY_NOT_WRITABLE,
+                        Problem.withPeriod("The primary is not writable"
+                                + (report.detail().isEmpty() ? "" : ": " + report.detail())),
+                        "Run 'hactl why " + name + "' to see what the arbiter is waiting for."));
+            } else if (steady
+                    && lastReport.lostAppliedTransactions()
+                    && !lastReport.received().isEmpty()) {
+                found.add(
+                        Problem.critical(
+                                ProblemCode.PRIMARY_ROLLED_BACK,
+                                "The primary has less data than it reported before, as after a restore from a snapshot.",
+                                "Fail over to a member that has the newer data, or wait until the stream has been applied again."));
+            }
+            return;
+        }
+        if (!steady || !observed.isPrimaryWritable()) {
+            return;
+        }
+        if (role.equals("replica")) {
+            findReplicaProblems(group, lastReport, found);
+        } else {
+            found.add(outOfSyncProblem(group, lastReport));
+        }
+    }
+
+    private void findReplicaProblems(Group adoptedGroup, ReceivedReport lastReport, List<Problem> found) {
+        MemberReport report = lastReport.report();
+        String primary = adoptedGroup.primary();
+        String address = adoptedGroup.primaryMember().address().toString();
+        String source = report.source() == null ? "none" : report.source().toString();
+        // The agent's problem names the cause; advice to check the network or the applier would mislead.
+        boolean diskFull = report.problems().stream().anyMatch(problem -> problem.code() == ProblemCode.DISK_FULL);
+        if (!source.equals(address)) {
+            found.add(Problem.warning(
+                    ProblemCode.WRONG_REPLICATION_SOURCE,
+                    "The replication source is " + source + " instead of " + primary + " (" + address
+                            + "). The agent has been told to change it.",
+                    "If this persists, check the agent's log."));
+        } else if (!report.receiving() && isMissingPurged(lastReport)) {
+            found.add(purgedProblem(primary, report.member()));
+        } else if (!report.receiving()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_RECEIVER_STOPPED,
+                    "The replica receives nothing from " + primary + ".",
+                    diskFull
+                            ? DISK_FULL_REMEDY
+                            : "Check its replication status for network, account or purged-log errors."));
+        }
+        if (!report.applying()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_APPLIER_STOPPED,
+                    "The replica does not apply what it has received.",
+                    diskFull
+                            ? DISK_FULL_REMEDY
+                            : adoptedGroup.positionKind().gtidBased()
+                                    ? "Check its replication status for an error. If there is none, run: START REPLICA SQL_THREAD"
+                                    : "Check its replication status for the error."));
+        } else if (report.lagMillis() >= HIGH_LAG_MILLIS) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_LAG_HIGH,
+                    "The replica is " + report.lagMillis() / 1000
+                            + " s behind and must catch up before it can take over.",
+                    "Check it for a lock, a long statement such as ALTER TABLE, or a slow disk."));
+        }
+        Position errant = errantTransactions(lastReport);
+        if (errant != null && !errant.isEmpty()) {
+            found.add(Problem.warning(
+                            ProblemCode.ERRANT_TRANSACTIONS,
+                            "The replica has " + errant.transactions() + " errant "
+                                    + report.positionKind().unit() + " that " + primary + " lacks: " + errant + ".",
+                            "To drop them, run 'hactl fence " + name + " " + report.member()
+                                    + " --reason ...', then 'hactl rebuild'.")
+                    .withCommand("fence " + name + " " + report.member()));
+        }
+        if (!report.historyComplete()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICA_CATCHING_UP,
+                    "Until it has caught up, the replica may lack writes that it acknowledged before its restart.",
+                    ""));
+        }
+        String older = olderVersions(report);
+        if (!older.isEmpty()) {
+            found.add(Problem.info(
+                    ProblemCode.VERSION_MISMATCH,
+                    "The replica runs version " + ServerVersion.of(report.version())
+                            + ". After its promotion, these members could not replicate from it: " + older + ".",
+                    "Upgrade these members."));
+        }
+        ReceivedReport primaryReport = reports.get(primary);
+        if (primaryReport != null) {
+            found.addAll(report.eligibility()
+                    .config()
+                    .differences(primaryReport.report().eligibility().config(), primary));
+        }
+    }
+
+    /** The members that run an older release than the given member, each with its release. */
+    private String olderVersions(MemberReport report) {
+        return snapshot.reports().values().stream()
+                .map(ReceivedReport::report)
+                // One that starts hasn't said its release yet.
+                .filter(other -> !other.version().isEmpty() && !other.version().equals(report.version()))
+                .filter(other -> ServerVersion.of(other.version()).compareTo(ServerVersion.of(report.version())) < 0)
+                .map(other -> other.member() + " (" + ServerVersion.of(other.version()) + ")")
+                .collect(Collectors.joining(", "));
+    }
+
+    /** Why a running member is neither the primary nor a replica. */
+    private Problem outOfSyncProblem(Group adoptedGroup, ReceivedReport lastReport) {
+        MemberReport report = lastReport.report();
+        String primary = adoptedGroup.primary();
+        Position extra = beyondPrimary(lastReport);
+        if (extra == null) {
+            return Problem.warning(
+                    ProblemCode.ENGINE_MISMATCH,
+                    "The member's position cannot be compared with that of " + primary + ".",
+                    "Correct 'group' or 'engine' in its agent's settings.");
+        }
+        if (extra.isEmpty()) {
+            Remedy remedy = observed.pause() != null
+                    ? Remedy.run("No member rejoins during a pause. To end it", "resume " + observed.pauseScope())
+                    : new Remedy("If this persists, see the rule MEMBER_JOINS in 'hactl why " + name + "'.", "");
+            return isMissingPurged(lastReport)
+                    ? purgedProblem(primary, report.member())
+                    : remedy.problem(
+                            ProblemCode.MEMBER_REJOINING,
+                            Severity.WARNING,
+                            "The member stays fenced until it rejoins. It has no errant transactions.");
+        }
+        String message =
+                "The member has errant " + report.positionKind().unit() + " that " + primary + " lacks: " + extra + ".";
+        return report.positionKind().resyncsAutomatically()
+                        && adoptedGroup.members().containsKey(report.member())
+                ? Problem.warning(
+                        ProblemCode.ERRANT_TRANSACTIONS,
+                        message + " Its agent saves its data and then starts a full resync.",
+                        "")
+                : Remedy.run("To save them and rebuild the member", "rebuild " + name + " " + report.member())
+                        .problem(ProblemCode.ERRANT_TRANSACTIONS, Severity.WARNING, message + " It stays fenced.");
+    }
+
+    private Problem purgedProblem(String primary, String member) {
+        return Remedy.run("To rebuild the member", "rebuild " + name + " " + member)
+                .problem(
+                        ProblemCode.TRANSACTIONS_PURGED,
+                        Severity.WARNING,
+                        "The member lacks transactions that " + primary + " has purged.");
+    }
+
+    private boolean isMissingPurged(ReceivedReport lastReport) {
+        ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
+        return primaryReport != null
+                && primaryReport.report().positionKind() == lastReport.report().positionKind()
+                && lastReport.missesPurgedFrom(primaryReport);
+    }
+
+    private @Nullable Position beyondPrimary(ReceivedReport lastReport) {
+        ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
+        if (primaryReport == null
+                || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
+            return null;
+        }
+        return lastReport.errantRelativeTo(primaryReport);
+    }
+
+    /**
+     * The transactions that a replica holds beyond the primary and that no primary wrote. They were written on the replica, or came by
+     * another channel.
+     */
+    private @Nullable Position errantTransactions(ReceivedReport lastReport) {
+        Position extra = beyondPrimary(lastReport);
+        return group == null
+                        || extra == null
+                        || !group.history().writerHistory().isKnown()
+                ? null
+                : extra.minus(group.committedPart(extra));
+    }
+}

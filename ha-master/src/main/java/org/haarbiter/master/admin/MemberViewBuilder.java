@@ -1,0 +1,146 @@
+package org.haarbiter.master.admin;
+
+import java.util.SortedMap;
+import org.haarbiter.common.api.GoalView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.jspecify.annotations.Nullable;
+
+/** Builds the API's view of each member of one group. */
+final class MemberViewBuilder {
+
+    private final ObservedGroup observed;
+    private final String name;
+    private final GroupSnapshot snapshot;
+    private final @Nullable Group group;
+    private final SortedMap<String, ReceivedReport> reports;
+    private final Arbiter arbiter;
+    private final MemberProblemFinder problemFinder;
+
+    MemberViewBuilder(ObservedGroup observed, Arbiter arbiter, MasterInfo masterInfo) {
+        this.observed = observed;
+        this.name = observed.name();
+        this.snapshot = observed.snapshot();
+        this.group = observed.group();
+        this.reports = observed.reports();
+        this.arbiter = arbiter;
+        this.problemFinder = new MemberProblemFinder(observed, arbiter, masterInfo);
+    }
+
+    MemberView build(String member) {
+        Member recorded = group == null ? null : group.members().get(member);
+        ReceivedReport lastReport = reports.get(member);
+        String role = observed.role(member, recorded);
+        if (lastReport == null) {
+            return unreportedMemberView(member, recorded, role);
+        }
+        MemberReport report = lastReport.report();
+        boolean fresh = observed.isFresh(member);
+
+        MemberReport unattached = snapshot.agents().unattached().get(member);
+        Goal goal = arbiter.goal(name, member);
+        return new MemberView(
+                member,
+                recorded == null ? report.site() : recorded.site(),
+                (recorded == null ? report.address() : recorded.address()).toString(),
+                report.version(),
+                role,
+                fresh ? Views.label(report.state()) : unattached != null ? Views.label(unattached.state()) : "silent",
+                isHealthy(role, lastReport),
+                report.detail(),
+                new MemberView.Writes(
+                        report.writable(),
+                        report.sealedEpoch(),
+                        report.fencedEpoch(),
+                        report.writableEpoch(),
+                        observed.leaseRemainingMillis(member),
+                        report.syncReplicas() < 0 ? null : report.syncReplicas(),
+                        report.requiredAcks()),
+                new MemberView.Replication(
+                        report.source() == null ? "" : report.source().toString(),
+                        report.receiving(),
+                        report.applying(),
+                        report.received(),
+                        report.applied(),
+                        transactionsBehind(lastReport),
+                        Math.max(
+                                0,
+                                lastReport.received().transactions()
+                                        - lastReport.applied().transactions()),
+                        // The lag that a server had before it stopped answering says nothing of now.
+                        fresh && (report.state() == ServerState.RUNNING || report.state() == ServerState.REFUSING)
+                                ? Views.nullIfUnknown(report.lagMillis())
+                                : null),
+                new MemberView.Agent(
+                        Views.millis(snapshot.nowNanos() - lastReport.arrivedNanos()),
+                        recorded == null ? report.electable() : EligibilityCheck.isElectable(snapshot, recorded),
+                        GuaranteeDescriber.describeWatchdog(report.watchdog()),
+                        goal == null
+                                ? null
+                                : new GoalView(
+                                        Views.label(goal.role()),
+                                        goal.epoch(),
+                                        goal.source() == null
+                                                ? ""
+                                                : goal.source().toString(),
+                                        goal.targetPosition(),
+                                        goal.reason())),
+                problemFinder.find(member, recorded, role));
+    }
+
+    private MemberView unreportedMemberView(String member, @Nullable Member recorded, String role) {
+        MemberReport unattached = snapshot.agents().unattached().get(member);
+        return new MemberView(
+                member,
+                recorded != null ? recorded.site() : unattached != null ? unattached.site() : "",
+                recorded != null
+                        ? recorded.address().toString()
+                        : unattached != null ? unattached.address().toString() : "",
+                "",
+                role,
+                unattached != null ? Views.label(unattached.state()) : "silent",
+                false,
+                "",
+                new MemberView.Writes(false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0),
+                new MemberView.Replication("", false, false, "", "", null, null, null),
+                new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
+                problemFinder.find(member, recorded, role));
+    }
+
+    private boolean isHealthy(String role, ReceivedReport lastReport) {
+        MemberReport report = lastReport.report();
+        if (!observed.isInState(ServerState.RUNNING, report.member())) {
+            return false;
+        }
+        return switch (role) {
+            case "primary" -> group != null && report.writable() && report.writableEpoch() == group.epoch();
+            case "replica" -> report.receiving() && report.applying() && !report.writable();
+            case "none" -> group == null;
+            default -> false;
+        };
+    }
+
+    private @Nullable Long transactionsBehind(ReceivedReport lastReport) {
+        ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
+        if (primaryReport == null
+                || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
+            return null;
+        }
+        if (lastReport.received().covers(primaryReport.received())) {
+            // Of a busy primary a replica that was heard a moment later has more.
+            return 0L;
+        }
+        return primaryReport.received().covers(lastReport.received())
+                ? primaryReport.received().transactions()
+                        - lastReport.received().transactions()
+                : null;
+    }
+}

@@ -1,0 +1,214 @@
+package org.haarbiter.master.admin;
+
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.Explanation;
+import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
+
+/** One group at one instant, with the queries that its views, problems and guarantees share. Use it on the master's loop thread only. */
+final class ObservedGroup {
+
+    private final Arbiter arbiter;
+    private final String name;
+    private final GroupSnapshot snapshot;
+    private final @Nullable Group group;
+    private final @Nullable Readiness readiness;
+    private final SortedMap<String, ReceivedReport> reports;
+    private final List<Explanation> explanations;
+
+    ObservedGroup(Arbiter arbiter, String name, long nowNanos, long timestampMillis) {
+        this.arbiter = arbiter;
+        this.name = name;
+        this.snapshot = arbiter.snapshot(name, nowNanos, timestampMillis);
+        this.group = snapshot.group();
+        this.readiness = group == null ? null : Readiness.of(snapshot);
+        this.reports = snapshot.reports();
+        this.explanations = arbiter.explain(name, nowNanos, timestampMillis);
+    }
+
+    String name() {
+        return name;
+    }
+
+    GroupSnapshot snapshot() {
+        return snapshot;
+    }
+
+    /** The group in the Raft state; null until it is adopted. */
+    @Nullable
+    Group group() {
+        return group;
+    }
+
+    /** Null until the group is adopted. */
+    @Nullable
+    Readiness readiness() {
+        return readiness;
+    }
+
+    /** Each member's last report, however old. */
+    SortedMap<String, ReceivedReport> reports() {
+        return reports;
+    }
+
+    /** The verdict of each rule, in evaluation order. */
+    List<Explanation> explanations() {
+        return explanations;
+    }
+
+    /** The members that are recorded or have reported. */
+    SortedSet<String> memberNames() {
+        TreeSet<String> memberNames = new TreeSet<>(reports.keySet());
+        memberNames.addAll(snapshot.agents().unattached().keySet());
+        if (group != null) {
+            memberNames.addAll(group.members().keySet());
+        }
+        return memberNames;
+    }
+
+    @Nullable
+    Pause pause() {
+        return group == null ? snapshot.fleet().fleetPause() : snapshot.pause();
+    }
+
+    /** The scope of the pause, as the command that ends the pause names it. */
+    String pauseScope() {
+        return group == null ? "--fleet" : snapshot.pauseScope();
+    }
+
+    boolean isFresh(String member) {
+        ReceivedReport lastReport = reports.get(member);
+        return lastReport != null && snapshot.nowNanos() - lastReport.arrivedNanos() < heartbeatTimeoutNanos();
+    }
+
+    boolean isInState(ServerState expected, String member) {
+        ReceivedReport lastReport = reports.get(member);
+        return lastReport != null && isFresh(member) && lastReport.report().state() == expected;
+    }
+
+    List<Member> reachableReplicas() {
+        return group == null
+                ? List.of()
+                : group.replicas().stream()
+                        .filter(m -> isInState(ServerState.RUNNING, m.name()))
+                        .toList();
+    }
+
+    boolean isPrimaryWritable() {
+        if (group == null) {
+            return false;
+        }
+        ReceivedReport lastReport = reports.get(group.primary());
+        return lastReport != null
+                && isInState(ServerState.RUNNING, group.primary())
+                && lastReport.report().writable()
+                && lastReport.report().writableEpoch() == group.epoch();
+    }
+
+    /** True if the primary's agent is gone but its server is well, as far as its replicas can tell. */
+    boolean isPrimarySeenByReplica() {
+        if (group == null || (isFresh(group.primary()) && !isInState(ServerState.UNKNOWN, group.primary()))) {
+            return false;
+        }
+        return reachableReplicas().stream().anyMatch(m -> {
+            ReceivedReport lastReport = reports.get(m.name());
+            return lastReport != null
+                    && lastReport.report().receiving()
+                    && lastReport.report().sourceLastSeenMillis() >= 0
+                    && lastReport.report().sourceLastSeenMillis()
+                            < snapshot.timeouts().heartbeatTimeoutMillis();
+        });
+    }
+
+    /** True if the primary is open, but no write is acknowledged. */
+    boolean areCommitsBlocked() {
+        if (group == null || group.requiredAcks() == 0 || !isFresh(group.primary())) {
+            return false;
+        }
+        ReceivedReport primaryReport = reports.get(group.primary());
+        return primaryReport != null
+                && primaryReport.report().waitingMillis() >= snapshot.timeouts().heartbeatTimeoutMillis();
+    }
+
+    /** The rule that acts or holds; null where all pass. */
+    @Nullable
+    Explanation decisiveRule() {
+        for (Explanation e : explanations) {
+            if (e.outcome().equals("acts") || e.outcome().equals("holds")) {
+                return e;
+            }
+        }
+        return null;
+    }
+
+    /** The verdict that says what the current switch waits for; null if there is no switch. */
+    @Nullable
+    Explanation pendingRule() {
+        if (group == null || group.phase() instanceof Phase.Steady) {
+            return null;
+        }
+        Explanation decisive = decisiveRule();
+        if (decisive != null && decisive.rule() != Rule.ABANDON) {
+            return decisive;
+        }
+        Rule expectedRule = group.phase() instanceof Phase.Draining
+                ? Rule.CHOOSE_DRAINED
+                : group.phase() instanceof Phase.Drilling ? Rule.DRILL : Rule.COMPLETE;
+        return explanations.stream()
+                .filter(e -> e.rule() == expectedRule)
+                .findFirst()
+                .orElse(null);
+    }
+
+    String role(String member, @Nullable Member recorded) {
+        if (group == null || recorded == null) {
+            return "none";
+        }
+        if (member.equals(group.primary())) {
+            return "primary";
+        }
+        if (group.isOutOfService(member)) {
+            return "fenced";
+        }
+        if (recorded.status() == MembershipStatus.FOLLOWING) {
+            return "replica";
+        }
+        return recorded.donor() == null ? "away" : "rebuilt";
+    }
+
+    @Nullable
+    Long leaseRemainingMillis(String member) {
+        if (!arbiter.isLeader()) {
+            return null;
+        }
+        Long grantedNanos = snapshot.timestamps().leaseGrantedNanos().get(member);
+        boolean isPrimary = group != null && member.equals(group.primary());
+        if (grantedNanos == null && !isPrimary) {
+            return 0L;
+        }
+        long leaseStartNanos = Math.max(
+                grantedNanos == null ? snapshot.leadership().leaderSinceNanos() : grantedNanos,
+                snapshot.leadership().leaderSinceNanos());
+        long leaseNanos = snapshot.timeouts().leaseMillis()
+                * (1_000L + snapshot.timeouts().maxClockDriftPerMille())
+                * 1_000L;
+        return Math.max(0, Views.millis(leaseStartNanos + leaseNanos - snapshot.nowNanos()));
+    }
+
+    long heartbeatTimeoutNanos() {
+        return snapshot.timeouts().heartbeatTimeoutMillis() * 1_000_000L;
+    }
+}
