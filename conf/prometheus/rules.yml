@@ -114,12 +114,12 @@ groups:
           description: "Its server doesn't answer its agent, or its agent isn't heard. Ask 'hactl status'."
           runbook_url: "docs/troubleshooting.md#server_down"
       - alert: ArbiterServerIll
-        expr: max by (group, member, state) (ha_server_state{state=~"hung|refusing|unknown"}) == 1 unless on (group, member) ha_member_downtime == 1
+        expr: max by (group, member, state) (ha_server_state{state=~"hung|rejecting|unknown"}) == 1 unless on (group, member) ha_member_downtime == 1
         for: 30s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.member }} of {{ $labels.group }} is {{ $labels.state }}"
-          description: "hung: it doesn't answer, its disk may hang. refusing: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
+          description: "hung: it doesn't answer, its disk may hang. rejecting: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
           runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
       - alert: ArbiterReplicaDoesntReceive
         expr: ha_replication_receiving == 0 and on (group, member) ha_server_writable == 0 and on (group, member) ha_server_state{state="running"} == 1 unless on (group, member) ha_member_downtime == 1

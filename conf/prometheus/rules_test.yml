@@ -303,15 +303,15 @@ tests:
   - name: ArbiterServerIll fires
     interval: 10s
     input_series:
-      - {series: 'ha_server_state{group="shop", member="b", state="refusing", instance="db2"}', values: '1x30'}
+      - {series: 'ha_server_state{group="shop", member="b", state="rejecting", instance="db2"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterServerIll
         exp_alerts:
-          - exp_labels: {group: "shop", member: "b", state: "refusing", severity: "warning"}
+          - exp_labels: {group: "shop", member: "b", state: "rejecting", severity: "warning"}
             exp_annotations:
-              summary: "b of shop is refusing"
-              description: "hung: it doesn't answer, its disk may hang. refusing: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
+              summary: "b of shop is rejecting"
+              description: "hung: it doesn't answer, its disk may hang. rejecting: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
               runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
   - name: ArbiterServerIll is quiet
     interval: 10s

@@ -101,7 +101,7 @@ const lastSwitch = one => html`<li>
   ${moment(one.startedAtMillis)}
   <a href=${groupPath(one.group, 'switches', one.epoch)}>${one.group}</a>
   <span>${course(one)}</span>
-  <span class="number ${one.outcome === 'under-way' ? 'state switching' : ''}">${one.outcome === 'under-way' ? `➜ ${span(Math.max(0, picture().data.timestampMillis - (one.outage?.startedAtMillis ?? one.startedAtMillis)))}` : withoutWrites(one)}</span>
+  <span class="number ${one.outcome === 'in-progress' ? 'state switching' : ''}">${one.outcome === 'in-progress' ? `➜ ${span(Math.max(0, picture().data.timestampMillis - (one.outage?.startedAtMillis ?? one.startedAtMillis)))}` : withoutWrites(one)}</span>
   <span class="cause">${one.origin.cause}</span></li>`;
 
 /** Gives a cell its address and title when it is pointed at. A browser takes longer for a thousand links than for the rest of the page. @param {any[]} here */

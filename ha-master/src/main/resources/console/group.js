@@ -70,7 +70,7 @@ const figure = many => many ?? '–';
 const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writes', 'Version', '#Lag', `#${group.guarantees.unit || 'Transactions'} behind`, '#To apply', '#Heard', '#Lease', 'Acts'],
   group.members.map(member => [
     html`${member.name} ${links({member: member.name, group: group.name, site: member.site})}`, member.site, member.role,
-    html`<span class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</span>`, member.state === 'silent' ? '?' : member.writes.writable ? 'yes' : 'no', member.version,
+    html`<span class="state ${looks(member)}">${MARKS[looks(member)]}${member.state}</span>`, member.state === 'unreachable' ? '?' : member.writes.writable ? 'yes' : 'no', member.version,
     span(member.replication.lagMillis),
     figure(member.replication.transactionsBehind), figure(member.replication.transactionsToApply), member.agent.lastSeenMillisAgo == null ? 'never' : `${span(member.agent.lastSeenMillisAgo)} ago`,
     member.writes.leaseRemainingMillis > 0 ? span(member.writes.leaseRemainingMillis) : '–', ofMember(group, member)]));

@@ -6,7 +6,7 @@ import {dated} from './app.js';
 import {links} from './share.js';
 import {MOST_ROWS, count, groupLink, leftOut, moment, sitePath, span, table, waiting} from './words.js';
 
-const STAGES = {'': '', leaving: 'Its groups leave', stopped: 'No further group leaves', returning: 'Its groups come back', return_stopped: 'No further group comes back'};
+const STAGES = {'': '', evacuating: 'Its groups leave', stopped: 'No further group leaves', failing_back: 'Its groups come back', failback_stopped: 'No further group comes back'};
 const MOST_NAMED = 3;
 
 /** What moving the groups of a site would do. @param {any} site @param {string} state that of the groups to be moved */
@@ -52,7 +52,7 @@ export function site(name) {
   const sorted = [...moves].sort((a, b) => Number(!stays(a)) - Number(!stays(b)) || a.priority - b.priority);
   const having = state => moves.filter(move => move.state === state).length;
   const left = having('left');
-  const back = evacuation?.stage.startsWith('return');
+  const back = evacuation?.stage.startsWith('fail');
   const done = back ? moves.length - left : left;
   const unheard = silent(name);
   return html`<p class="crumbs"><a href="/console/sites">Sites</a> / ${name}</p>
@@ -61,7 +61,7 @@ export function site(name) {
     ${evacuation ? html`<p class="summary">${!back && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.actor} since ${moment(evacuation.timestampMillis, 'day')}: ${evacuation.reason}</p>
       <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${having('moving')} on the move</p>
       <p class="soft">It goes on when you leave this page.</p>` : html`<h2>An evacuation, if it began now</h2>${sitePlan(asked.data, 'here')}`}
-    <p class="acts">${['leaving', 'returning'].includes(evacuation?.stage) ? atOnce('stop-evacuation', about, 'stopped in the console') : button('evacuate', about)}
+    <p class="acts">${['evacuating', 'failing_back'].includes(evacuation?.stage) ? atOnce('stop-evacuation', about, 'stopped in the console') : button('evacuate', about)}
       ${evacuation ? html`${button('failback', about)}${button('end-evacuation', about)}` : nothing}${button(pause ? 'resume' : 'pause', about)}${links(about)}</p>
     ${moves.length ? table('Groups', ['Group', '#Priority', 'Primary', 'Is', 'Would go to', "~Can't, because"],
       sorted.slice(0, MOST_ROWS).map(move => [groupLink(move.group), move.priority, move.primary, move.state, move.to ? `${move.to}, ${move.toSite}` : '–', move.problem])) : nothing}

@@ -86,7 +86,7 @@ export function oneSwitch(group, epoch) {
   if (!asked.data) return waiting(asked, 'the switch');
   const one = asked.data.switches[0];
   if (!one) return html`<h1>The log has no switch ${epoch} of ${groupLink(group)}</h1><p class="soft">A switch that is being prepared appears here once it begins.</p>`;
-  const running = one.outcome === 'under-way' && now?.phase !== 'steady' ? now : null;
+  const running = one.outcome === 'in-progress' && now?.phase !== 'steady' ? now : null;
   const why = now && answer(`${path}/why`, 3_000).data;
   const about = {group, epoch: one.epoch};
   return html`

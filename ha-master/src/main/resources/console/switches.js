@@ -38,7 +38,7 @@ function stretches(all) {
 function storm(all) {
   const first = all.at(-1);
   const worst = all.map(one => one.outage).filter(outage => outage?.totalMillis != null).sort((a, b) => b.totalMillis - a.totalMillis)[0];
-  const open = all.filter(one => one.outcome === 'under-way').length;
+  const open = all.filter(one => one.outcome === 'in-progress').length;
   const sites = [...new Set(all.map(one => one.origin.site))];
   return html`<details class="storm"><summary>${moment(first.startedAtMillis, 'day')} · ${sites.length === 1 && sites[0] ? `site ${sites[0]}, ` : ''}${count(all.length, first.kind)}${worst ? `, the worst ${outageText(worst)}` : ''}${open ? `, ${open} under way` : ''}</summary>
     ${list(`Storm at log index ${first.events[0].index}`, all)}</details>`;

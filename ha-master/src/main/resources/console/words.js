@@ -15,7 +15,7 @@ const RANKS = Object.keys(STATES);
 /** The phases of a switch, in their order. */
 export const PHASES = {
   prepared: 'candidate caught up', start_committed: 'start committed', sealed: 'replicas sealed', drained: 'primary drained',
-  choice_committed: 'choice committed', promoted: 'new primary opened', names: 'DNS served'};
+  candidate_committed: 'choice committed', promoted: 'new primary opened', dns: 'DNS served'};
 
 /** @param {string} state */
 export const stateOf = state => STATES[state] ?? {mark: '?', one: state, many: state};

@@ -21,7 +21,7 @@ public record PublishOutcome(Result result, String detail, long newerEpoch) {
         /** The zone holds a newer epoch: the caller has been replaced, or its log was restored. Nothing changed. */
         NEWER_EPOCH,
         /** The server refused (key, policy, zone, clock): a retry won't succeed without an operator's help. */
-        REFUSED,
+        REJECTED,
         /** No verified answer came in time. The update may yet be applied; ask again. */
         UNKNOWN
     }

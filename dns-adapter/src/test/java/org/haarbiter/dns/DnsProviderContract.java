@@ -188,7 +188,7 @@ public abstract class DnsProviderContract {
         PublishOutcome outcome =
                 provider().publish(new DesiredRecords(group, 1, epochName(), List.of(name, name)), TIMEOUT);
 
-        assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+        assertThat(outcome.result()).isEqualTo(Result.REJECTED);
         assertThat(outcome.detail()).contains(writeName()).contains("listed twice");
         assertThat(changeCount()).isEqualTo(before);
     }
@@ -247,7 +247,7 @@ public abstract class DnsProviderContract {
         assertThat(outcomes)
                 .extracting(PublishOutcome::result)
                 .containsExactly(
-                        Result.PUBLISHED, Result.NEWER_EPOCH, Result.REFUSED, Result.PUBLISHED, Result.PUBLISHED);
+                        Result.PUBLISHED, Result.NEWER_EPOCH, Result.REJECTED, Result.PUBLISHED, Result.PUBLISHED);
         assertThat(outcomes.get(1).detail()).contains("epoch 2").contains("newer than 1");
         assertThat(outcomes.get(2).detail()).contains("listed twice");
         assertThat(lookup(group + "-new")).containsExactly("10.0.0.7");

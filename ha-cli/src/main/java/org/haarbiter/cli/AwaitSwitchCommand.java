@@ -134,7 +134,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
 
     private static String abortMessage(SwitchView switchView) {
         return switchView.events().stream()
-                .filter(e -> e.kind().equals("switch-abandoned"))
+                .filter(e -> e.kind().equals("switch-aborted"))
                 .map(EventView::message)
                 .reduce((earlier, last) -> last)
                 .orElse(switchView.outcome());
@@ -145,7 +145,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 .read(client.get("/v1/log?limit=20&group=" + urlEncode(group)), AuditLogView.class)
                 .events()
                 .stream()
-                .filter(e -> e.kind().equals("preparation-ended") || e.kind().equals("drill-ended"))
+                .filter(e -> e.kind().equals("preparation-aborted") || e.kind().equals("drill-aborted"))
                 .map(EventView::message)
                 .findFirst()
                 .orElse("given up before it began (hactl log " + group + ")");

@@ -35,7 +35,7 @@ final class CliCdsTrainingMain {
              "problems": [{"code": "CHECK_INCOMPLETE", "severity": "info", "message": "None.", "remedy": "None."}],
              "name": "g", "state": "ok", "members": [{"name": "a", "role": "primary", "state": "running"}],
              "dns": {"state": "served"},
-             "group": "g", "rules": [{"rule": "PAUSED", "verdict": "passes"}],
+             "group": "g", "rules": [{"rule": "PAUSED", "verdict": "skipped"}],
              "switches": [{"group": "g", "epoch": 2, "kind": "failover", "outcome": "completed",
                            "outage": {"totalMillis": 2, "detectionMillis": 1, "failoverMillis": 1},
                            "phasesMillis": {"promoted": 1.5}, "evidence": {"a": "dead"},

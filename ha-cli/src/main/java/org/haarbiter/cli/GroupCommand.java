@@ -248,7 +248,7 @@ final class GroupCommand extends ParentCommand {
         }
 
         private static String writeState(MemberView member) {
-            if (member.state().equals("silent")) {
+            if (member.state().equals("unreachable")) {
                 return "?";
             }
             if (member.writes().writableEpoch() > 0) {

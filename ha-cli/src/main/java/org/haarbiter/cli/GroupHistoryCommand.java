@@ -36,7 +36,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
             // One that never came to its end made nobody primary; where it was given up the old one went on under its
             // epoch.
             boolean finished = switchView.outcome().equals("completed")
-                    || switchView.outcome().equals("abandoned");
+                    || switchView.outcome().equals("aborted");
             if (!finished || switchView.to().isEmpty()) {
                 continue;
             }
@@ -46,7 +46,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
                     switchView.to(),
                     Long.toString(switchView.epoch()),
                     TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " till now" : ""),
-                    switchView.outcome().equals("abandoned") ? "stayed" : switchView.kind(),
+                    switchView.outcome().equals("aborted") ? "stayed" : switchView.kind(),
                     switchView.origin().actor(),
                     switchView.origin().cause()));
             end = switchView.startedAtMillis();

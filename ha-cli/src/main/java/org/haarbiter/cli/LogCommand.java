@@ -66,7 +66,7 @@ final class LogCommand extends ArbiterCommand {
             paramLabel = "KIND",
             description =
                     "Only these switches (failover, switchover, manual, adoption), or only events of this kind, such as"
-                            + " member-away.")
+                            + " member-out-of-sync.")
     private @Nullable String kind;
 
     @Option(
@@ -318,8 +318,8 @@ final class LogCommand extends ArbiterCommand {
             }
             Map<String, String> observations = new TreeMap<>();
             event.details().forEach((name, value) -> {
-                if (name.startsWith("saw_") && !event.kind().equals("switch-started")) {
-                    observations.put(name.substring("saw_".length()), value);
+                if (name.startsWith("reported_") && !event.kind().equals("switch-started")) {
+                    observations.put(name.substring("reported_".length()), value);
                 }
             });
             observations.forEach(

@@ -19,23 +19,23 @@ record TablePrinter(boolean colored) {
     /** A state in the colour that goes with it. */
     String state(String value) {
         return switch (value.strip()) {
-            case "ok", "running", "leader", "served", "matches", "completed", "acts" -> colorize(GREEN, value);
-            case "down", "dead", "hung", "unreachable", "silent", "critical" -> colorize(RED, value);
+            case "ok", "running", "leader", "served", "matches", "completed", "fires" -> colorize(GREEN, value);
+            case "down", "dead", "hung", "unreachable", "critical" -> colorize(RED, value);
             case "degraded",
                     "switching",
                     "not-adopted",
                     "paused",
                     "pending",
                     "unknown",
-                    "refusing",
+                    "rejecting",
                     "starting",
                     "differs",
-                    "abandoned",
+                    "aborted",
                     "superseded",
-                    "under-way",
-                    "holds",
+                    "in-progress",
+                    "blocks",
                     "warning",
-                    "away" -> colorize(YELLOW, value);
+                    "out-of-sync" -> colorize(YELLOW, value);
             default -> value;
         };
     }

@@ -79,7 +79,7 @@ final class TopologyCommand extends ArbiterCommand {
         if (member.replication().source().isEmpty()) {
             return "-";
         }
-        if (member.state().equals("silent")) {
+        if (member.state().equals("unreachable")) {
             return "?";
         }
         return member.replication().receiving()

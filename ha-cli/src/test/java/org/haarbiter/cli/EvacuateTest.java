@@ -62,7 +62,7 @@ class EvacuateTest {
                 .contains("hactl return north --reason");
         assertThat(hactl("why", "items").out())
                 .containsPattern(
-                        "EVACUATE +passes +site north is evacuated \\(alice@desk: work on the power\\); but it has"
+                        "EVACUATE +skipped +site north is evacuated \\(alice@desk: work on the power\\); but it has"
                                 + " no member outside north");
         assertThat(hactl("switchover", "orders", "--to", "db-1", REASON).err()).contains("which is evacuated");
 
@@ -70,7 +70,7 @@ class EvacuateTest {
         assertThat(failback.code()).as(failback.err()).isZero();
         assertThat(failback.out()).contains("1 group(s) come back", "  1/1  orders: db-1 takes writes");
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
-        assertThat(hactl("log").out()).contains("return-started", "evacuation-started");
+        assertThat(hactl("log").out()).contains("failback-started", "evacuation-started");
     }
 
     @Test

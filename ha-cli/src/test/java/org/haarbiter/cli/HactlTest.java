@@ -310,7 +310,7 @@ class HactlTest {
                 .contains("all is well: db-1 takes writes under epoch 1")
                 .contains("lossless: every commit of db-1 waits for 1 of 2 followers")
                 .contains("followed by an automatic switch to one of db-2, db-3; 0 replica(s) may be lost")
-                .containsPattern("PRIMARY_DEAD +passes")
+                .containsPattern("PRIMARY_DEAD +skipped")
                 .contains("When the primary's process has ended, a replica takes over.");
     }
 
@@ -374,7 +374,7 @@ class HactlTest {
                 .contains("Proof:   lossless: 2 of 2 followers are sealed")
                 .contains("Kept:    3e11fa47-71ca-11e1-9e33-c80aa9429562:1-100")
                 .contains("db-1: dead (exited on signal 9), heard")
-                .containsPattern("\\+\\d+ ms +candidate-chosen +db-2: lossless")
+                .containsPattern("\\+\\d+ ms +candidate-selected +db-2: lossless")
                 .containsPattern("promoted +\\d+\\.\\d ms");
     }
 
@@ -712,7 +712,7 @@ class HactlTest {
         assertThat(hactl("group", "show", "orders").out())
                 .contains("reports -> 127.0.1.2, 127.0.1.3 (ttl 1 s), follows the replicas")
                 .doesNotContain("marketing");
-        assertThat(hactl("log", "--limit", "5").out()).contains("class-forgotten");
+        assertThat(hactl("log", "--limit", "5").out()).contains("traffic-class-deleted");
     }
 
     @Test
@@ -825,7 +825,7 @@ class HactlTest {
         assertThat(hactl("endpoint", "drain", "web", "s-1", REASON).err())
                 .contains("refused: no other endpoint of 'web' is healthy");
         assertThat(hactl("endpoint", "hold", "web", "n-2", "--in", REASON).out())
-                .contains("n-2 is held in; 'web' leads to n-2, s-1");
+                .contains("n-2 is forced up; 'web' leads to n-2, s-1");
         assertThat(hactl("endpoint", "hold", "web", "n-2", "--in", "--out", REASON)
                         .code())
                 .isEqualTo(2);
@@ -835,7 +835,7 @@ class HactlTest {
         assertThat(hactl("endpoint", "undrain", "web", "n-1", REASON).out())
                 .contains("n-1 is left to the checks again; 'web' leads to n-1, n-2, s-1");
         assertThat(hactl("endpoint", "hold", "web", "n-3", REASON).err()).contains("no endpoint 'n-3' in 'web'");
-        assertThat(hactl("log", "web").out()).contains("endpoint-ordered").contains("endpoints-judged");
+        assertThat(hactl("log", "web").out()).contains("endpoint-overridden").contains("endpoint-health-changed");
 
         assertThat(hactl("endpoint", "remove", "web", REASON).code()).isZero();
         HactlResult removed = hactl("endpoint", "show", "web");

@@ -119,7 +119,7 @@ class ImportSentinelTest {
                         + ", to be available, priority 2 (alice@desk: imported from" + " the Redis Sentinel "
                         + sentinel.address() + ")")
                 .contains("Missing agents:  " + missing + " (start ha-agent beside these servers)");
-        assertThat(hactl(masters, "log", "cache").out()).contains("group-expected");
+        assertThat(hactl(masters, "log", "cache").out()).contains("group-registered");
 
         // Again, as it is now; then no more.
         assertThat(importOnline("--apply").out())

@@ -67,7 +67,7 @@ class JsonRecordReaderTest {
     void unknownFieldsAreSkippedAndMissingOnesAreErrors() throws IOException {
         String json = "{\"error\": \"fault\", \"extra\": {\"a\": [1, {\"b\": 2}]}, \"message\": \"s\"";
         assertThat(reader.read(json + ", \"leader\": null}", ErrorView.class))
-                .isEqualTo(new ErrorView("fault", "s", null));
+                .isEqualTo(new ErrorView("internal-error", "s", null));
         assertThatThrownBy(() -> reader.read(json + "}", ErrorView.class))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("ErrorView lacks the fields [leader]");

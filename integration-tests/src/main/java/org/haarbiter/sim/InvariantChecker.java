@@ -323,7 +323,7 @@ final class InvariantChecker {
         boolean limited = started.trigger() == Trigger.PRIMARY_DEAD
                 || started.trigger() == Trigger.PRIMARY_HUNG
                 || started.trigger() == Trigger.PRIMARY_ISOLATED
-                || started.trigger() == Trigger.PRIMARY_SILENT;
+                || started.trigger() == Trigger.PRIMARY_UNREACHABLE;
         long cutoff = world.eventQueue.now() - SLOT_TIMEOUT_NANOS;
         long others = groups.entrySet().stream()
                 .filter(entry -> !entry.getKey().equals(started.group()))
@@ -718,7 +718,7 @@ final class InvariantChecker {
         if (group == null
                 || !group.primary().equals(source.name)
                 || !group.members().containsKey(replica.name)
-                || group.member(replica.name).status() != MembershipStatus.FOLLOWING) {
+                || group.member(replica.name).status() != MembershipStatus.IN_SYNC) {
             return;
         }
         long extra = replica.firstClientWriteMissingFrom(source);
@@ -757,7 +757,7 @@ final class InvariantChecker {
         }
         for (SimServer server : simGroup.servers) {
             boolean replicating = group.members().containsKey(server.name)
-                    && group.member(server.name).status() == MembershipStatus.FOLLOWING;
+                    && group.member(server.name).status() == MembershipStatus.IN_SYNC;
             if (!replicating && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
                 return server.name + " doesn't follow, though it holds nothing that the primary lacks";
             }

@@ -126,7 +126,7 @@ final class MasterRestoreFaults {
             world.command(new AdminCommand.RaiseEpoch(
                     group.name, world.dns.epoch(group.name), "person", "after the restore"));
         }
-        if (!waiting && world.explain(group).contains("LOG_OUTDATED holds")) {
+        if (!waiting && world.explain(group).contains("LOG_OUTDATED blocks")) {
             String primary = world.invariants.latestPrimary(group);
             CommandOutcome outcome = world.command(
                     new AdminCommand.Promote(group.name, primary, false, 0, "person", "it was the primary"));

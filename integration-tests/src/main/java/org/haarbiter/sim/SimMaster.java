@@ -544,7 +544,7 @@ final class SimMaster extends SimProcess {
             return;
         }
         world.eventQueue.log("master " + name + " proposes " + World.describe(entry));
-        if (entry instanceof SwitchEntries.SwitchStarted started && started.trigger() == Trigger.PRIMARY_SILENT) {
+        if (entry instanceof SwitchEntries.SwitchStarted started && started.trigger() == Trigger.PRIMARY_UNREACHABLE) {
             world.invariants.checkUnreachableConfirmed(this, started.group());
         }
         world.invariants.onProposed(this, entry);

@@ -160,7 +160,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
             throw ProbeException.notListening("connection refused");
         }
         if (isRedis() && hasFault(Kind.CONNECTION_LIMIT)) {
-            throw ProbeException.loginRejected(ServerState.REFUSING, "too many connections");
+            throw ProbeException.loginRejected(ServerState.REJECTING, "too many connections");
         }
     }
 
@@ -215,7 +215,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         world.count("probe-partial");
         Observation partial =
                 combine(response, lastComplete == null ? withoutReplication(response) : lastComplete, false);
-        return rejected ? inState(partial, ServerState.REFUSING) : partial;
+        return rejected ? inState(partial, ServerState.REJECTING) : partial;
     }
 
     /** What a SQL engine reports if it has never read the replication state of this process. */

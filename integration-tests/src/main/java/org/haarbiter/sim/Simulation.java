@@ -253,7 +253,7 @@ public final class Simulation {
             } else if (server.diverged) {
                 world.count("provisioned-anew-parted");
                 server.provision(primary);
-            } else if (member.status() == MembershipStatus.AWAY
+            } else if (member.status() == MembershipStatus.OUT_OF_SYNC
                     && member.donor() == null
                     && (server.firstMissingFrom(primary) != 0
                             || server.rebuilding
@@ -280,7 +280,7 @@ public final class Simulation {
     private static final long PROMOTE_WAIT = 4 * SECOND;
 
     private static final Pattern REMEDY = Pattern.compile("hactl promote \\S+ (\\S+) --accept-data-loss");
-    private static final Pattern BLOCKED = Pattern.compile("(CHOOSE_SEALED|CANDIDATE_LOST) holds");
+    private static final Pattern BLOCKED = Pattern.compile("(SELECT_FAILOVER_CANDIDATE|CANDIDATE_LOST) blocks");
 
     /** Acts as a watching operator: ends pauses, names the primary, and accepts a loss if nothing else helps. */
     private static void runOperator(World world, long healedNanos) {
@@ -307,7 +307,7 @@ public final class Simulation {
                 if (world.restores > 0) {
                     MasterRestoreFaults.runOperator(world, group, waiting);
                 }
-                if (!waiting && world.explain(group).contains("LOG_OUTDATED holds")) {
+                if (!waiting && world.explain(group).contains("LOG_OUTDATED blocks")) {
                     continue;
                 }
                 if (!waiting && committed == null) {
@@ -329,7 +329,7 @@ public final class Simulation {
                     world.count("a-person-had-to-accept-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
                     // One that was chosen and can't open is given up by a command that loses nothing.
-                    if (completeServer != null && !world.explain(group).contains("CANDIDATE_LOST holds")) {
+                    if (completeServer != null && !world.explain(group).contains("CANDIDATE_LOST blocks")) {
                         throw new InvariantChecker.Violation(
                                 "17 nobody is asked for what isn't lost",
                                 "a person must accept a loss though " + completeServer

@@ -277,8 +277,8 @@ final class World {
         }
         StringBuilder text = new StringBuilder();
         for (Explanation explanation : leader.arbiter().explain(group.name, leader.clock(), timestampMillis())) {
-            if (!explanation.outcome().equals("passes")
-                    && !explanation.outcome().equals("not asked")) {
+            if (!explanation.outcome().equals("skipped")
+                    && !explanation.outcome().equals("not-evaluated")) {
                 text.append(explanation.rule())
                         .append(' ')
                         .append(explanation.outcome())

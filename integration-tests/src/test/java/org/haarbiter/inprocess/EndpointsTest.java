@@ -136,7 +136,7 @@ class EndpointsTest {
         kill("c");
         awaitServed(survivors, "a");
         AuditEvent event = lastEvent(survivors.get(0));
-        assertThat(event.kind()).isEqualTo("endpoints-judged");
+        assertThat(event.kind()).isEqualTo("endpoint-health-changed");
         assertThat(event.message()).contains("c is unhealthy").contains("no clients are sent to it any more");
 
         kill("a");

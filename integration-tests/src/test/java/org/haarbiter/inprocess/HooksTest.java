@@ -82,8 +82,8 @@ class HooksTest {
                 0));
         Files.createFile(directory.resolve("no"));
         promote("c");
-        arbiter.await("the veto", () -> eventMessages("preparation-ended").size() == 1);
-        assertThat(eventMessages("preparation-ended").get(0))
+        arbiter.await("the veto", () -> eventMessages("preparation-aborted").size() == 1);
+        assertThat(eventMessages("preparation-aborted").get(0))
                 .contains("a stays primary", "vetoed", "ended with exit code 3", "the backup runs");
         arbiter.await("the hook after it", () -> lines("after.txt").contains("HA_OUTCOME=aborted"));
         Files.delete(directory.resolve("no"));
@@ -112,8 +112,8 @@ class HooksTest {
                         "ORC_FAILED_HOST=" + MemoryArbiter.host(1),
                         "ORC_SUCCESSOR_HOST=" + MemoryArbiter.host(3),
                         "ORC_IS_SUCCESSFUL=true");
-        arbiter.await("all on record", () -> eventMessages("hook-ended").size() == 4);
-        assertThat(eventMessages("hook-ended").get(3)).contains("ended well", "done");
+        arbiter.await("all on record", () -> eventMessages("hook-finished").size() == 4);
+        assertThat(eventMessages("hook-finished").get(3)).contains("ended well", "done");
     }
 
     @Test
@@ -121,9 +121,9 @@ class HooksTest {
         start(new HookSettings(script("before", "echo waiting", "sleep 60"), null, 5_000, true, 0));
         arbiter.server("a").kill();
         arbiter.awaitPrimary("a");
-        arbiter.await("its end on record", () -> !eventMessages("hook-ended").isEmpty());
-        assertThat(eventMessages("hook-ended").get(0)).contains("hasn't ended after 5000 ms and was killed", "waiting");
-        assertThat(recentEvents()).extracting(AuditEvent::kind).containsSubsequence("switch-completed", "hook-ended");
+        arbiter.await("its end on record", () -> !eventMessages("hook-finished").isEmpty());
+        assertThat(eventMessages("hook-finished").get(0)).contains("hasn't ended after 5000 ms and was killed", "waiting");
+        assertThat(recentEvents()).extracting(AuditEvent::kind).containsSubsequence("switch-completed", "hook-finished");
     }
 
     @Test
@@ -139,7 +139,7 @@ class HooksTest {
         arbiter.stopMaster(arbiter.awaitLeader());
         arbiter.await("the next leader to run it", () -> lines("runs.txt").size() == 2);
         assertThat(lines("runs.txt")).containsOnly("completed 2");
-        arbiter.await("its end on record", () -> eventMessages("hook-ended").size() == 1);
+        arbiter.await("its end on record", () -> eventMessages("hook-finished").size() == 1);
     }
 
     private void promote(String member) {

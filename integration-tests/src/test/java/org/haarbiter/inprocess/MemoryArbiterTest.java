@@ -109,9 +109,9 @@ class MemoryArbiterTest {
                                 .containsAll(List.of(
                                         "group-adopted",
                                         "switch-started",
-                                        "candidate-chosen",
+                                        "candidate-selected",
                                         "switch-completed",
-                                        "names-published"))));
+                                        "dns-published"))));
     }
 
     @Test
@@ -120,7 +120,7 @@ class MemoryArbiterTest {
         List<String> acknowledged = write("a", 20);
         arbiter.command(new AdminCommand.Fence(MemoryArbiter.GROUP, "b", 0, "me@here", "its disk is replaced"));
         arbiter.await(
-                "it to count no more", () -> eventKinds(arbiter.awaitLeader()).contains("member-away"));
+                "it to count no more", () -> eventKinds(arbiter.awaitLeader()).contains("member-out-of-sync"));
         acknowledged.addAll(write("a", 20));
         assertThat(arbiter.server("b").payloads()).hasSizeLessThan(acknowledged.size());
         arbiter.server("a").kill();

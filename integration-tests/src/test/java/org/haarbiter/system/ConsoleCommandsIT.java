@@ -387,7 +387,7 @@ class ConsoleCommandsIT {
         browser.await(".topology", ":3307");
         awaitHealthy();
         server("old-north").kill();
-        browser.await("main td", "away");
+        browser.await("main td", "out-of-sync");
         Objects.requireNonNull(agents.remove("old-north")).close();
         runCommand("remove-member", "old-north");
         List.of("old-south", "old-west")

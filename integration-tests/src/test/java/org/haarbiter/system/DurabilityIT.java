@@ -77,7 +77,7 @@ class DurabilityIT {
                             TestCluster.GROUP,
                             "no longer counts " + member.name(),
                             TIMEOUT,
-                            g -> g.members().stream().anyMatch(m -> m.role().equals("away")));
+                            g -> g.members().stream().anyMatch(m -> m.role().equals("out-of-sync")));
             assertThat(eventMessages(cluster, "unmanaged-acks-changed"))
                     .as("an asynchronous outsider does no harm")
                     .isEmpty();
@@ -125,12 +125,12 @@ class DurabilityIT {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         boolean mysql = engine == TestClusterSpec.Engine.MYSQL;
         String setting = mysql ? "rpl_semi_sync_source_timeout" : "rpl_semi_sync_master_enabled";
-        long before = eventCount(cluster, "acknowledgers-changed");
+        long before = eventCount(cluster, "required-acks-changed");
         primary.executeAsRoot("SET GLOBAL " + setting + "=" + (mysql ? "1000" : "0"));
         await(
                 "the log says that commits waited for fewer, and that they wait again",
-                () -> eventCount(cluster, "acknowledgers-changed") >= before + 2);
-        assertThat(eventMessages(cluster, "acknowledgers-changed"))
+                () -> eventCount(cluster, "required-acks-changed") >= before + 2);
+        assertThat(eventMessages(cluster, "required-acks-changed"))
                 .anyMatch(text -> text.contains("commits wait for 0 acknowledgements (before: 1)"));
         GroupView group = cluster.api()
                 .await(
@@ -189,7 +189,7 @@ class DurabilityIT {
                             g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.WRITES_WAITING_FOR_ACKS));
             String reason =
                     HactlRunner.capture(cluster, "why", TestCluster.GROUP).out();
-            assertThat(reason).contains("ACKNOWLEDGERS_LOST");
+            assertThat(reason).contains("SYNC_REPLICAS_LOST");
             CommandOutput result = HactlRunner.capture(
                     cluster,
                     "group",

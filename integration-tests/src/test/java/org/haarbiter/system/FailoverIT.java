@@ -169,9 +169,9 @@ class FailoverIT {
         assertThat(switchView.safety().proof()).contains("lossless");
         assertThat(switchView.safety().targetPosition()).isNotEmpty();
         assertThat(switchView.phasesMillis())
-                .containsKeys("start_committed", "sealed", "choice_committed", "promoted", "names");
+                .containsKeys("start_committed", "sealed", "candidate_committed", "promoted", "dns");
         cluster.awaitAudited(
-                "m1", TIMEOUT, "switch-started", "candidate-chosen", "switch-completed", "names-published");
+                "m1", TIMEOUT, "switch-started", "candidate-selected", "switch-completed", "dns-published");
     }
 
     /** Killed, or fenced: whatever the leader hears of it from now on, it isn't writable. */

@@ -505,7 +505,7 @@ class OperationsIT {
         assertThat(rule.get("message").asText()).contains(OPERATOR + "@", reason, "hactl resume");
         CommandOutput why = hactl(cluster, "why", GROUP);
         assertThat(why.exitCode()).as(why.err()).isZero();
-        assertThat(why.out()).contains("PAUSED", "holds", OPERATOR + "@", reason);
+        assertThat(why.out()).contains("PAUSED", "blocks", OPERATOR + "@", reason);
         GroupView unchanged =
                 cluster.api().await(GROUP, "is paused", TIMEOUT, g -> g.state().equals("paused") || g.pause() != null);
         assertThat(unchanged.epoch()).isEqualTo(epoch);
@@ -521,7 +521,7 @@ class OperationsIT {
             JsonNode explanation = json(cluster, "-o", "json", "why", GROUP);
             for (JsonNode rule : explanation.get("rules")) {
                 if (rule.get("rule").asText().equals("PAUSED")
-                        && rule.get("outcome").asText().equals("holds")) {
+                        && rule.get("outcome").asText().equals("blocks")) {
                     return rule;
                 }
             }

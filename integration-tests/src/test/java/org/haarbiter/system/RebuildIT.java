@@ -62,7 +62,7 @@ class RebuildIT {
                                         "shows what only " + oldPrimary.name() + " holds",
                                         TIMEOUT,
                                         g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch()
-                                                && member(g, oldPrimary).role().equals("away")),
+                                                && member(g, oldPrimary).role().equals("out-of-sync")),
                         oldPrimary);
                 assertThat(outOfSync.writes().writable()).isFalse();
 
@@ -214,7 +214,7 @@ class RebuildIT {
                     .allSatisfy(id -> assertThat(saved).contains("@1=" + id + " "));
             assertThat(cluster.api().events()).anySatisfy(event -> {
                 assertThat(event.kind()).isEqualTo("rebuild-started");
-                assertThat(event.details().get("surplus_acknowledged")).startsWith("unknown");
+                assertThat(event.details().get("errant_acknowledged")).startsWith("unknown");
             });
             awaitSameRows(oldPrimary, newPrimary);
         }
@@ -280,7 +280,7 @@ class RebuildIT {
         assertThat(cluster.api().events()).anySatisfy(event -> {
             assertThat(event.kind()).isEqualTo("rebuild-started");
             assertThat(event.message()).contains(oldPrimary.name()).contains("its history has parted");
-            assertThat(event.details()).containsKey("surplus").containsKey("surplus_acknowledged");
+            assertThat(event.details()).containsKey("errant_transactions").containsKey("errant_acknowledged");
         });
         assertThat(cluster.api().events()).anySatisfy(event -> {
             assertThat(event.kind()).isEqualTo("member-rejoined");

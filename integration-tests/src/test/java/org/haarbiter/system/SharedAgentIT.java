@@ -86,7 +86,7 @@ class SharedAgentIT {
                             "c",
                             "misses c-3",
                             TIMEOUT,
-                            g -> g.members().get(2).state().equals("silent"));
+                            g -> g.members().get(2).state().equals("unreachable"));
 
             systemd.freeze();
             // Two of its servers are gone, and of those it can't be sure.

@@ -258,7 +258,7 @@ class SystemdIT {
                         "is open, and every agent is heard",
                         TIMEOUT,
                         g -> g.phase().equals("steady")
-                                && g.members().stream().noneMatch(m -> m.state().equals("silent"))
+                                && g.members().stream().noneMatch(m -> m.state().equals("unreachable"))
                                 && g.members().stream()
                                         .allMatch(m -> m.name().equals(g.primary())
                                                 == (m.writes().writableEpoch() == g.epoch())));

@@ -91,7 +91,7 @@ public final class DnsClient {
         boolean[] done = new boolean[requests.size()];
         int pending = requests.size();
         String failure = "no answer by UDP";
-        DnsReply.Kind kind = DnsReply.Kind.SILENT;
+        DnsReply.Kind kind = DnsReply.Kind.NO_RESPONSE;
         // Connected: the kernel then drops what comes from elsewhere, and tells us when nobody listens.
         try (DatagramSocket socket = new DatagramSocket()) {
             socket.connect(address(server));

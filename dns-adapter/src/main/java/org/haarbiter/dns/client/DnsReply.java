@@ -19,7 +19,7 @@ public record DnsReply(Kind kind, @Nullable Message message, String detail) {
         /** An answer to this message whose signature is missing or wrong. */
         UNVERIFIED,
         /** Nothing came in time. The server may yet act on the message. */
-        SILENT,
+        NO_RESPONSE,
         /** The message couldn't be delivered: nobody listens there, or there is no route. */
         UNDELIVERED
     }

@@ -63,11 +63,11 @@ final class PipelinedTcpClient {
             try {
                 exchange(firstReplyDeadlineNanos, deadlineNanos);
             } catch (SocketTimeoutException e) {
-                failure = new DnsReply(DnsReply.Kind.SILENT, null, "no answer by TCP");
+                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "no answer by TCP");
             } catch (EOFException e) {
                 // RFC 7766 6.2.4: a server may close a connection when it likes.
                 if (!retry || replyCount == before) {
-                    failure = new DnsReply(DnsReply.Kind.SILENT, null, "the connection was closed without an answer");
+                    failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection was closed without an answer");
                 }
             } catch (ConnectException | NoRouteToHostException e) {
                 failure = new DnsReply(
@@ -76,7 +76,7 @@ final class PipelinedTcpClient {
                         "TCP port " + server.getPort() + " can't be reached (" + e.getMessage()
                                 + "): start the DNS server, or open the port");
             } catch (IOException e) {
-                failure = new DnsReply(DnsReply.Kind.SILENT, null, "the connection broke: " + e.getMessage());
+                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection broke: " + e.getMessage());
             }
         }
         List<DnsReply> result = new ArrayList<>();

@@ -21,19 +21,19 @@ public final class MemoryDns implements DnsProvider {
     /** How the zone answers. */
     public enum Behavior {
         /** The zone answers normally. */
-        ANSWERS,
+        NORMAL,
         /** The zone doesn't answer; nothing changes. */
         UNREACHABLE,
         /** The zone refuses updates, but can be read. */
-        REFUSES,
+        REJECT_UPDATES,
         /** The zone applies updates, but their answers get lost. */
-        LOSES_ANSWERS
+        DROP_RESPONSES
     }
 
     private final String zone;
     private final TreeMap<String, Long> epochs = new TreeMap<>();
     private final TreeMap<String, AddressName> names = new TreeMap<>();
-    private Behavior behavior = Behavior.ANSWERS;
+    private Behavior behavior = Behavior.NORMAL;
     private long changeCount;
 
     /** An empty zone. */
@@ -72,14 +72,14 @@ public final class MemoryDns implements DnsProvider {
         if (behavior == Behavior.UNREACHABLE) {
             return new PublishOutcome(Result.UNKNOWN, name() + ": no answer");
         }
-        if (behavior == Behavior.REFUSES) {
-            return new PublishOutcome(Result.REFUSED, name() + " was told to refuse updates");
+        if (behavior == Behavior.REJECT_UPDATES) {
+            return new PublishOutcome(Result.REJECTED, name() + " was told to refuse updates");
         }
         Set<String> seen = new TreeSet<>();
         for (AddressName name : desired.names()) {
             if (!seen.add(name.name()) || name.name().equals(desired.epochName())) {
                 return new PublishOutcome(
-                        Result.REFUSED,
+                        Result.REJECTED,
                         "name: " + name.name() + " (is listed twice for group " + desired.group()
                                 + "; must be listed once)");
             }
@@ -103,7 +103,7 @@ public final class MemoryDns implements DnsProvider {
                 names.put(name.name(), name);
             }
         }
-        return behavior == Behavior.LOSES_ANSWERS
+        return behavior == Behavior.DROP_RESPONSES
                 ? new PublishOutcome(Result.UNKNOWN, name() + ": no answer")
                 : new PublishOutcome(Result.PUBLISHED, "");
     }
@@ -120,8 +120,8 @@ public final class MemoryDns implements DnsProvider {
     public synchronized List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         return switch (behavior) {
             case UNREACHABLE -> List.of(DnsProvider.checkFailed(name() + ": no answer"));
-            case REFUSES -> List.of(DnsProvider.checkFailed(name() + " was told to refuse updates"));
-            case ANSWERS, LOSES_ANSWERS -> List.of();
+            case REJECT_UPDATES -> List.of(DnsProvider.checkFailed(name() + " was told to refuse updates"));
+            case NORMAL, DROP_RESPONSES -> List.of();
         };
     }
 

@@ -154,7 +154,7 @@ final class PowerDnsApi {
         }
         if (cause instanceof SSLException) {
             return new PowerDnsException(
-                    PowerDnsException.Kind.REFUSED,
+                    PowerDnsException.Kind.REJECTED,
                     settings.server() + ": " + cause.getMessage()
                             + " (its certificate must be issued by ca-file and name this address)");
         }
@@ -186,16 +186,16 @@ final class PowerDnsApi {
         throw switch (status) {
             case 401, 403 ->
                 new PowerDnsException(
-                        PowerDnsException.Kind.REFUSED,
+                        PowerDnsException.Kind.REJECTED,
                         prefix + "check api-key-file against PowerDNS' api-key, and webserver-allow-from");
             case 404 ->
                 new PowerDnsException(
-                        PowerDnsException.Kind.REFUSED,
+                        PowerDnsException.Kind.REJECTED,
                         prefix + "it has no zone " + settings.zone() + " on server " + settings.serverId()
                                 + ", or api=yes is missing. Correct zone, api-server-id or api-server");
             case 409, 413, 422 ->
                 new PowerDnsException(
-                        PowerDnsException.Kind.REFUSED_CONTENT,
+                        PowerDnsException.Kind.CONTENT_REJECTED,
                         prefix + "nothing was changed. Remove what stands in the way, e.g. a CNAME at the name");
             default ->
                 status >= 500
@@ -203,7 +203,7 @@ final class PowerDnsApi {
                                 PowerDnsException.Kind.UNKNOWN,
                                 prefix + "it couldn't write. Look into its log, for a full disk or a locked database."
                                         + " It is tried again")
-                        : new PowerDnsException(PowerDnsException.Kind.REFUSED, prefix + "look into its log");
+                        : new PowerDnsException(PowerDnsException.Kind.REJECTED, prefix + "look into its log");
         };
     }
 

@@ -168,7 +168,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
             return new GroupUpdate(desired, new GroupRecords(zone, desired, EPOCH_TTL_SECONDS));
         } catch (IllegalArgumentException e) {
             GroupUpdate invalid = new GroupUpdate(desired, null);
-            invalid.outcome = new PublishOutcome(Result.REFUSED, String.valueOf(e.getMessage()));
+            invalid.outcome = new PublishOutcome(Result.REJECTED, String.valueOf(e.getMessage()));
             return invalid;
         }
     }
@@ -179,7 +179,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
 
     private static PublishOutcome toOutcome(PowerDnsException error) {
         return new PublishOutcome(
-                error.kind() == PowerDnsException.Kind.UNKNOWN ? Result.UNKNOWN : Result.REFUSED, error.message());
+                error.kind() == PowerDnsException.Kind.UNKNOWN ? Result.UNKNOWN : Result.REJECTED, error.message());
     }
 
     private FetchedRecords fetchRecords(List<GroupUpdate> updates, long deadline) throws PowerDnsException {
@@ -232,7 +232,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
 
     private PowerDnsException unreadable(String subject, IOException cause) {
         return new PowerDnsException(
-                PowerDnsException.Kind.REFUSED,
+                PowerDnsException.Kind.REJECTED,
                 settings.server() + ": " + subject + " can't be read: " + cause.getMessage()
                         + " (correct it in PowerDNS)");
     }
@@ -241,7 +241,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         GroupRecords records = update.records();
         PublishedState published = comparison.published();
         if (published == null) {
-            update.outcome = new PublishOutcome(Result.REFUSED, settings.server() + ": " + comparison.detail());
+            update.outcome = new PublishOutcome(Result.REJECTED, settings.server() + ": " + comparison.detail());
         } else if (published.isNewerThan(records.epoch())) {
             update.outcome = new PublishOutcome(
                     Result.NEWER_EPOCH,
@@ -272,7 +272,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
             }
         } catch (PowerDnsException e) {
             int half = updates.size() / 2;
-            if (e.kind() == PowerDnsException.Kind.REFUSED_CONTENT && half > 0) {
+            if (e.kind() == PowerDnsException.Kind.CONTENT_REJECTED && half > 0) {
                 replace(updates.subList(0, half), hasSecondaries, deadline);
                 replace(updates.subList(half, updates.size()), hasSecondaries, deadline);
                 return;

@@ -7,9 +7,9 @@ final class PowerDnsException extends Exception {
     /** The known fate of the request. */
     enum Kind {
         /** The request wasn't sent, or got a refusal that concerns every request alike. */
-        REFUSED,
+        REJECTED,
         /** The request's content was refused. */
-        REFUSED_CONTENT,
+        CONTENT_REJECTED,
         /** The request may have been carried out, or may be yet. */
         UNKNOWN
     }

@@ -99,7 +99,7 @@ public final class Rfc2136Provider implements DnsProvider {
      * {@inheritDoc}
      *
      * <p>A name without addresses loses its A and AAAA records; records of other types there are not ours, and stay. A wrong
-     * name or address gives {@link Result#REFUSED}. After {@link Result#UNKNOWN} ask again, or read back.
+     * name or address gives {@link Result#REJECTED}. After {@link Result#UNKNOWN} ask again, or read back.
      */
     @Override
     public PublishOutcome publish(DesiredRecords desired, Duration timeout) {

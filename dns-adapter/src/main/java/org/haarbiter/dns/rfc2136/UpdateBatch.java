@@ -121,7 +121,7 @@ final class UpdateBatch {
                 groups.add(group);
             } catch (IllegalArgumentException e) {
                 GroupUpdate invalid = new GroupUpdate(desired, null);
-                invalid.outcome = new PublishOutcome(Result.REFUSED, String.valueOf(e.getMessage()));
+                invalid.outcome = new PublishOutcome(Result.REJECTED, String.valueOf(e.getMessage()));
                 groups.add(invalid);
             }
         }
@@ -170,7 +170,7 @@ final class UpdateBatch {
                     ? group.uncertainOutcome
                     : readFailureOutcome(comparison.failedReply(), comparison.detail());
         } else if (published == null) {
-            group.outcome = new PublishOutcome(Result.REFUSED, server + ": " + comparison.detail());
+            group.outcome = new PublishOutcome(Result.REJECTED, server + ": " + comparison.detail());
         } else {
             group.published = published;
             stateCache.put(records.epochName(), published);
@@ -290,7 +290,7 @@ final class UpdateBatch {
     }
 
     private PublishOutcome uncertainOutcome(DnsReply reply, long elapsedNanos) {
-        String timeoutText = reply.kind() == DnsReply.Kind.SILENT ? " within " + elapsedNanos / 1_000_000 + " ms" : "";
+        String timeoutText = reply.kind() == DnsReply.Kind.NO_RESPONSE ? " within " + elapsedNanos / 1_000_000 + " ms" : "";
         return new PublishOutcome(
                 Result.UNKNOWN,
                 interpreter.outcome(reply).detail() + timeoutText

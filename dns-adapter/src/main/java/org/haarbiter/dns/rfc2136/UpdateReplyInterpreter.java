@@ -44,7 +44,7 @@ final class UpdateReplyInterpreter {
     static boolean isUncertain(DnsReply reply) {
         Message message = reply.message();
         return switch (reply.kind()) {
-            case SILENT -> true;
+            case NO_RESPONSE -> true;
             case UNVERIFIED ->
                 message == null || !isRejection(message.getHeader().getRcode());
             case ANSWERED, UNDELIVERED -> false;
@@ -178,7 +178,7 @@ final class UpdateReplyInterpreter {
     }
 
     private static PublishOutcome rejected(String detail) {
-        return new PublishOutcome(Result.REFUSED, detail);
+        return new PublishOutcome(Result.REJECTED, detail);
     }
 
     private static PublishOutcome unknown(String detail) {

@@ -12,13 +12,13 @@ final class DnsWarningLog {
     /** The kinds of mistakes, of other parties and of this server. */
     enum Kind {
         MALFORMED,
-        REFUSED_TRANSFER,
+        DENIED_TRANSFER,
         BAD_SIGNATURE,
         FAILED_TRANSFER,
         SEND_FAILURE,
         OVERLOAD,
         NOTIFY,
-        DEFECT
+        INTERNAL_ERROR
     }
 
     private final Logger log;
@@ -38,7 +38,7 @@ final class DnsWarningLog {
 
     /** Logs a defect of this program, with its stack. It is logged as rarely as other warnings, since a packet can trigger it. */
     void internalError(String context, Throwable error) {
-        throttle.tryAcquire(Kind.DEFECT, ticker.nanos())
+        throttle.tryAcquire(Kind.INTERNAL_ERROR, ticker.nanos())
                 .ifPresent(suppressed ->
                         log.error("dns server: {}: a defect{}", context, suppressedSuffix(suppressed), error));
     }

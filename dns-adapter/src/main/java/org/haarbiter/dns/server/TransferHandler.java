@@ -352,7 +352,7 @@ final class TransferHandler implements AutoCloseable {
         if (!allowed) {
             metrics.rejectedTransfers.increment();
             warnings.warn(
-                    DnsWarningLog.Kind.REFUSED_TRANSFER,
+                    DnsWarningLog.Kind.DENIED_TRANSFER,
                     () -> "transfer of " + name + " to " + client + " refused: "
                             + (key == null ? "unsigned, and not from transfer-networks" : "signed with " + key.name())
                             + " (transfer-keys are " + zoneSettings.transferKeys() + ")");

@@ -110,13 +110,13 @@ public final class ZoneFileProvider implements DnsProvider {
             try {
                 records = new GroupRecords(zone, group, EPOCH_TTL_SECONDS);
             } catch (IllegalArgumentException e) {
-                outcomes.add(new PublishOutcome(Result.REFUSED, String.valueOf(e.getMessage())));
+                outcomes.add(new PublishOutcome(Result.REJECTED, String.valueOf(e.getMessage())));
                 continue;
             }
             RecordComparison comparison = block.compare(records);
             PublishedState published = comparison.published();
             if (published == null) {
-                outcomes.add(new PublishOutcome(Result.REFUSED, settings.file() + ": " + comparison.detail()));
+                outcomes.add(new PublishOutcome(Result.REJECTED, settings.file() + ": " + comparison.detail()));
             } else if (published.isNewerThan(records.epoch())) {
                 outcomes.add(new PublishOutcome(
                         Result.NEWER_EPOCH,

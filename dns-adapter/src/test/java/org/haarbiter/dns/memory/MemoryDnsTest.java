@@ -48,7 +48,7 @@ class MemoryDnsTest extends DnsProviderContract {
                 .extracting(VerificationResult::state)
                 .containsExactly(VerificationResult.State.UNREACHABLE);
 
-        dns.setBehavior(Behavior.ANSWERS);
+        dns.setBehavior(Behavior.NORMAL);
         assertThat(lookup(writeName())).isEmpty();
         assertPublishes(dns, desired(1, "10.0.0.1"));
     }
@@ -56,8 +56,8 @@ class MemoryDnsTest extends DnsProviderContract {
     @Test
     void zoneThatRejectsUpdatesIsStillReadable() {
         assertPublishes(dns, desired(1, "10.0.0.1"));
-        dns.setBehavior(Behavior.REFUSES);
-        assertThat(dns.publish(desired(2, "10.0.0.2"), TIMEOUT).result()).isEqualTo(Result.REFUSED);
+        dns.setBehavior(Behavior.REJECT_UPDATES);
+        assertThat(dns.publish(desired(2, "10.0.0.2"), TIMEOUT).result()).isEqualTo(Result.REJECTED);
         assertThat(dns.readBack(desired(1, "10.0.0.1"), TIMEOUT))
                 .extracting(VerificationResult::state)
                 .containsExactly(VerificationResult.State.MATCHES);
@@ -65,7 +65,7 @@ class MemoryDnsTest extends DnsProviderContract {
 
     @Test
     void updateIsAppliedWhenResponseIsLost() {
-        dns.setBehavior(Behavior.LOSES_ANSWERS);
+        dns.setBehavior(Behavior.DROP_RESPONSES);
         assertThat(dns.publish(desired(1, "10.0.0.1"), TIMEOUT).result()).isEqualTo(Result.UNKNOWN);
         assertThat(lookup(writeName())).containsExactly("10.0.0.1");
     }

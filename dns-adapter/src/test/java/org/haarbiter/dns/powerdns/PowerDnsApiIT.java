@@ -111,7 +111,7 @@ class PowerDnsApiIT extends DnsProviderContract {
     void rejectionIncludesRemedy(String zone, String serverId, String apiKey, String pattern) {
         try (PowerDnsApiProvider misconfigured = provider(zone, serverId, apiKey, List.of(servers.primary()))) {
             PublishOutcome outcome = misconfigured.publish(desired(1, "10.0.0.1"), TIMEOUT);
-            assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+            assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(outcome.detail()).startsWith(servers.api().toString()).containsPattern(pattern);
             assertThat(misconfigured.warnings(desired(1, "10.0.0.1"), TIMEOUT))
                     .singleElement()
@@ -146,7 +146,7 @@ class PowerDnsApiIT extends DnsProviderContract {
         for (int i = 0; i < 9; i++) {
             assertThat(outcomes.get(i).result())
                     .as(outcomes.get(i).detail())
-                    .isEqualTo(i == 4 ? Result.REFUSED : Result.PUBLISHED);
+                    .isEqualTo(i == 4 ? Result.REJECTED : Result.PUBLISHED);
         }
         assertThat(outcomes.get(4).detail()).contains("422", "Conflicts", "e.g. a CNAME at the name");
     }

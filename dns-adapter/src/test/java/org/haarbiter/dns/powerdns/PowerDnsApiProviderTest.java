@@ -260,7 +260,7 @@ class PowerDnsApiProviderTest {
         requests.clear();
         try (PowerDnsApiProvider provider = provider(api, untrusted.ca())) {
             PublishOutcome outcome = provider.publish(DESIRED, TIMEOUT);
-            assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+            assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(outcome.detail()).contains("must be issued by ca-file");
         }
         assertThat(requests).as("the key went to nobody").isEmpty();

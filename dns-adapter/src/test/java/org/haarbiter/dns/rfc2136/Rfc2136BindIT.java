@@ -69,7 +69,7 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
                                 epochName(),
                                 List.of(new AddressName("a_" + group(), List.of("10.0.0.1"), 1))),
                         TIMEOUT);
-        assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+        assertThat(outcome.result()).isEqualTo(Result.REJECTED);
         assertThat(outcome.detail()).contains("hold no underscore");
         assertThat(epochTexts(epochName())).isEmpty();
     }
@@ -87,7 +87,7 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
         for (int i = 0; i < 20; i++) {
             assertThat(outcomes.get(i).result())
                     .as(outcomes.get(i).detail())
-                    .isEqualTo(i == 13 ? Result.REFUSED : Result.PUBLISHED);
+                    .isEqualTo(i == 13 ? Result.REJECTED : Result.PUBLISHED);
         }
         assertThat(outcomes.get(13).detail()).contains("hold no underscore");
     }

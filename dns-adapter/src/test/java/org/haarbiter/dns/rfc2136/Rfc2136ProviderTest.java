@@ -421,7 +421,7 @@ class Rfc2136ProviderTest {
                 Rfc2136Provider provider = provider(server.endpoint())) {
             List<PublishOutcome> outcomes = provider.publish(groups(64, 1), Duration.ofSeconds(20));
             for (int i = 0; i < 64; i++) {
-                assertThat(outcomes.get(i).result()).isEqualTo(i == 37 ? Result.REFUSED : Result.PUBLISHED);
+                assertThat(outcomes.get(i).result()).isEqualTo(i == 37 ? Result.REJECTED : Result.PUBLISHED);
             }
             assertThat(server.updates()).hasSize(1 + 2 * 6);
         }
@@ -434,7 +434,7 @@ class Rfc2136ProviderTest {
                 Rfc2136Provider provider = provider(server.endpoint())) {
             assertThat(provider.publish(groups(64, 1), Duration.ofSeconds(20)))
                     .extracting(PublishOutcome::result)
-                    .containsOnly(Result.REFUSED);
+                    .containsOnly(Result.REJECTED);
             assertThat(server.updates()).hasSize(1);
         }
     }
@@ -578,15 +578,15 @@ class Rfc2136ProviderTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "5  | true  | REFUSED | allow it to change A, AAAA and TXT records of db.test.",
-                "5  | false | REFUSED | unsigned: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
-                "9  | true  | REFUSED | isn't the primary of zone db.test.",
-                "9  | false | REFUSED | unsigned: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
-                "10 | true  | REFUSED | a name lies outside zone db.test.",
-                "1  | true  | REFUSED | doesn't understand the update",
-                "4  | true  | REFUSED | doesn't take dynamic updates",
+                "5  | true  | REJECTED | allow it to change A, AAAA and TXT records of db.test.",
+                "5  | false | REJECTED | unsigned: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
+                "9  | true  | REJECTED | isn't the primary of zone db.test.",
+                "9  | false | REJECTED | unsigned: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
+                "10 | true  | REJECTED | a name lies outside zone db.test.",
+                "1  | true  | REJECTED | doesn't understand the update",
+                "4  | true  | REJECTED | doesn't take dynamic updates",
                 "2  | true  | UNKNOWN | full disk",
-                "11 | true  | REFUSED | no usual answer",
+                "11 | true  | REJECTED | no usual answer",
             })
     void rejectionIncludesRemedy(int rcode, boolean isSigned, Result result, String expectedText) throws IOException {
         setEpoch("4");
@@ -610,7 +610,7 @@ class Rfc2136ProviderTest {
         setEpoch(text);
         try (FakeDnsServer server = server(request -> List.of())) {
             PublishOutcome outcome = publish(server);
-            assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+            assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(outcome.detail())
                     .contains("_ha-epoch.orders.db.test.")
                     .contains("\"" + text + "\"")
@@ -625,7 +625,7 @@ class Rfc2136ProviderTest {
         zone.add(new TXTRecord(name("_ha-epoch.orders"), DClass.IN, 1, "4"));
         try (FakeDnsServer server = server(request -> List.of())) {
             PublishOutcome outcome = publish(server);
-            assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+            assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(outcome.detail()).contains("TXT \"3\", TXT \"4\"");
             assertThat(server.updates()).isEmpty();
         }
@@ -646,7 +646,7 @@ class Rfc2136ProviderTest {
             DesiredRecords invalid = new DesiredRecords(
                     "orders", 5, "_ha-epoch.orders", List.of(new AddressName(desiredName, List.of(address), 1)));
             PublishOutcome outcome = provider.publish(invalid, TIMEOUT);
-            assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+            assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(outcome.detail()).contains(expectedText);
             assertThat(provider.readBack(invalid, TIMEOUT).get(0).state()).isEqualTo(VerificationResult.State.DIFFERS);
             assertThat(server.updates()).isEmpty();

@@ -119,7 +119,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
         try (Rfc2136Provider provider = providerWith(misconfiguration)) {
             PublishOutcome outcome = provider.publish(desired(1, "10.0.0.1"), TIMEOUT);
             assertThat(outcome.detail()).containsPattern(expectedMessage(misconfiguration));
-            assertThat(outcome.result()).isEqualTo(Result.REFUSED);
+            assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(lookup(writeName())).isEmpty();
         }
     }

@@ -81,7 +81,7 @@ final class FencingPolicy {
 
     /** True if the server takes commands. An open connection still works while the server refuses new connections. */
     static boolean acceptsCommands(Observation server) {
-        return server.state() == ServerState.RUNNING || server.state() == ServerState.REFUSING;
+        return server.state() == ServerState.RUNNING || server.state() == ServerState.REJECTING;
     }
 
     /**

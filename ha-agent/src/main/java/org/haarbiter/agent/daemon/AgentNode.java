@@ -243,7 +243,7 @@ public final class AgentNode implements AutoCloseable {
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
-        if (report.state() == ServerState.RUNNING || report.state() == ServerState.REFUSING) {
+        if (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING) {
             // Only at first: a node that is elected later must wait for its goal instead of fencing at once.
             if (!serverSeen && engine.hasAdoptionMarker()) {
                 loop.post(() -> core.markPreviouslyAdopted(report.instance()));

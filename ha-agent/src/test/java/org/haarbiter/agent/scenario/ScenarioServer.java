@@ -119,7 +119,7 @@ final class ScenarioServer {
                 node,
                 new Eligibility(List.of(), Collections.emptySortedMap(), "", lostMillis, false)
                         .withRejectsReads(rejectsReads),
-                fullResponse && (state == ServerState.RUNNING || state == ServerState.REFUSING),
+                fullResponse && (state == ServerState.RUNNING || state == ServerState.REJECTING),
                 dropsUnappliedOnRestart,
                 0);
     }

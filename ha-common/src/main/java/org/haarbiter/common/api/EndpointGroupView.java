@@ -39,7 +39,7 @@ public record EndpointGroupView(
      * @param sinceMillis the time of that verdict, on the then leader's wall clock
      * @param healthReason what the masters said at that time
      * @param served whether clients may be sent to the endpoint
-     * @param override the manual order: {@code drained}, {@code held in} or {@code held out}; empty if there is none
+     * @param override the manual order: {@code drained}, {@code forced up} or {@code forced down}; empty if there is none
      * @param actor the operator who gave that order; empty if there is none
      * @param reason the reason for that order; empty if there is none
      * @param sharePerMille the endpoint's part of all traffic, in thousandths

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * @param site the member's site
  * @param address the address at which clients and replicas reach the server
  * @param version the server's version; empty if unknown
- * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator), {@code away} (kept fenced
+ * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator), {@code out-of-sync} (kept fenced
  *     until its history is known to be part of the primary's) or {@code none} (not part of the group yet)
- * @param state {@code running}, {@code starting}, {@code refusing}, {@code hung}, {@code dead}, {@code unknown}, or {@code silent}
+ * @param state {@code running}, {@code starting}, {@code rejecting}, {@code hung}, {@code dead}, {@code unknown}, or {@code unreachable}
  *     where nothing was heard lately or ever
  * @param healthy true if the member is heard, runs, and does what its role asks
  * @param detail the agent's evidence for the state; empty while all is well

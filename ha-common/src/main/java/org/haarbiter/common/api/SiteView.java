@@ -21,7 +21,7 @@ public record SiteView(
     /**
      * The evacuation of a data centre: why its primaries are to be elsewhere.
      *
-     * @param stage {@code leaving}; {@code stopped}, where no further group is moved; {@code returning}; {@code return_stopped}
+     * @param stage {@code evacuating}; {@code stopped}, where no further group is moved; {@code failing_back}; {@code failback_stopped}
      * @param parallel how many groups may be on the move at the same time
      * @param actor the operator who wants the evacuation
      * @param reason the reason for it

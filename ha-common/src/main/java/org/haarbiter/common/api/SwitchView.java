@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param epoch the switch's epoch
  * @param kind {@code adoption}, {@code switchover} (planned), {@code manual} (asked for by an operator, the log doesn't say
  *     whether it was planned), {@code failover} or {@code unknown}, where the log no longer reaches back to its beginning
- * @param outcome {@code completed}, {@code abandoned} (the old primary stays), {@code superseded} (another switch took over before
- *     it was complete) or {@code under-way}
+ * @param outcome {@code completed}, {@code aborted} (the old primary stays), {@code superseded} (another switch took over before
+ *     it was complete) or {@code in-progress}
  * @param origin what set the switch off
  * @param from the primary before; empty for an adoption
  * @param to the primary after; empty while none was chosen

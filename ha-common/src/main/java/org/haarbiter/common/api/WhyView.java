@@ -61,7 +61,7 @@ public record WhyView(
      *
      * @param rule the rule's name
      * @param description what the rule is for
-     * @param outcome {@code acts}, {@code holds}, {@code passes} or {@code not asked}
+     * @param outcome {@code fires}, {@code blocks}, {@code skipped} or {@code not-evaluated}
      * @param message the evidence, or what stopped the rule
      */
     public record RuleView(String rule, String description, String outcome, String message) {}

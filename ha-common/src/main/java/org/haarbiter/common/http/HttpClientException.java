@@ -10,13 +10,13 @@ public final class HttpClientException extends Exception {
     /** The kind of failure: what is known of the request's fate. */
     public enum Kind {
         /** The node has answered with an error. */
-        REFUSED,
+        REJECTED,
         /** The node has answered with more than there is room for. */
         TOO_LONG,
         /** The time is over; the request may still be carried out. */
-        NO_ANSWER,
+        TIMEOUT,
         /** The connection is gone, or was never there; whether the request was carried out isn't known. */
-        LOST
+        CONNECTION_LOST
     }
 
     private HttpClientException(Kind kind, int status, String message) {
@@ -27,12 +27,12 @@ public final class HttpClientException extends Exception {
 
     /** The problem for an answer with an error. */
     public static HttpClientException rejected(int status, String message) {
-        return new HttpClientException(Kind.REFUSED, status, message);
+        return new HttpClientException(Kind.REJECTED, status, message);
     }
 
     /** The problem for a missing answer; its message names what was waited for. */
     public static HttpClientException timeout(String operation) {
-        return new HttpClientException(Kind.NO_ANSWER, 0, operation);
+        return new HttpClientException(Kind.TIMEOUT, 0, operation);
     }
 
     static HttpClientException tooLong(String reason) {
@@ -40,7 +40,7 @@ public final class HttpClientException extends Exception {
     }
 
     static HttpClientException connectionLost(String reason) {
-        return new HttpClientException(Kind.LOST, 0, reason);
+        return new HttpClientException(Kind.CONNECTION_LOST, 0, reason);
     }
 
     /** The kind of failure: what is known of the request's fate. */

@@ -9,7 +9,7 @@ public enum ServerState {
     /** The server's process exists and will listen later: initialising, recovering after a crash, loading. */
     STARTING,
     /** The server answers on an open connection but turns clients or writes away: too many connections, full or read-only disk. */
-    REFUSING,
+    REJECTING,
     /** The server's process exists and connects may succeed, but nothing is answered. */
     HUNG,
     /** The server's process has ended or is ending: none of its instructions can run any more. */

@@ -467,7 +467,7 @@ public final class MessageDecoder {
             case STATE_UNKNOWN -> ServerState.UNKNOWN;
             case STATE_RUNNING -> ServerState.RUNNING;
             case STATE_STARTING -> ServerState.STARTING;
-            case STATE_REJECTING -> ServerState.REFUSING;
+            case STATE_REJECTING -> ServerState.REJECTING;
             case STATE_HUNG -> ServerState.HUNG;
             case STATE_DEAD -> ServerState.DEAD;
             case UNRECOGNIZED -> throw new WireException("report.state", number, "0 to 5");

@@ -359,7 +359,7 @@ public final class MessageEncoder {
             case UNKNOWN -> ServerStateMessage.STATE_UNKNOWN;
             case RUNNING -> ServerStateMessage.STATE_RUNNING;
             case STARTING -> ServerStateMessage.STATE_STARTING;
-            case REFUSING -> ServerStateMessage.STATE_REJECTING;
+            case REJECTING -> ServerStateMessage.STATE_REJECTING;
             case HUNG -> ServerStateMessage.STATE_HUNG;
             case DEAD -> ServerStateMessage.STATE_DEAD;
         };

@@ -67,7 +67,7 @@ class JsonHttpClientTest {
         assertThatThrownBy(() -> request(trusted.ca(), address))
                 .isInstanceOfSatisfying(
                         HttpClientException.class,
-                        exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.LOST))
+                        exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.CONNECTION_LOST))
                 .hasMessageContaining("certification path");
     }
 
@@ -111,7 +111,7 @@ class JsonHttpClientTest {
                         .request(address, "GET", "/", "", System.nanoTime() + 500_000_000))
                 .isInstanceOfSatisfying(
                         HttpClientException.class,
-                        exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.NO_ANSWER));
+                        exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.TIMEOUT));
         assertThat(disconnected.await(10, TimeUnit.SECONDS))
                 .as("the connection ends")
                 .isTrue();

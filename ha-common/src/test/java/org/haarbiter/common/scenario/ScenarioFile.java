@@ -84,7 +84,7 @@ public final class ScenarioFile {
         out.append("  ").append(millis).append(" ms  ").append(text).append('\n');
     }
 
-    /** How a transcript calls a step or an entry of the log: CandidateSelected is candidate-chosen. */
+    /** How a transcript calls a step or an entry of the log: CandidateSelected is candidate-selected. */
     public static String kind(Class<?> type) {
         return type.getSimpleName().replaceAll("(?<=[a-z])([A-Z])", "-$1").toLowerCase(Locale.ROOT);
     }

@@ -27,7 +27,7 @@ public final class AdminException extends Exception {
         /** No answer in time; a command may yet be carried out. */
         TIMEOUT("timeout", 504),
         /** A mistake in the arbiter. */
-        FAULT("fault", 500);
+        INTERNAL_ERROR("internal-error", 500);
 
         private final String label;
         private final int status;

@@ -199,10 +199,10 @@ public final class AdminServer implements AutoCloseable {
             return errorReply(request, e);
         } catch (RuntimeException | IOException e) {
             LOG.error("{} {}", request.method(), request.uri(), e);
-            return errorReply(request, new AdminException(Kind.FAULT, "a fault in the master, see its log: " + e));
+            return errorReply(request, new AdminException(Kind.INTERNAL_ERROR, "a fault in the master, see its log: " + e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return errorReply(request, new AdminException(Kind.FAULT, "this master is stopping"));
+            return errorReply(request, new AdminException(Kind.INTERNAL_ERROR, "this master is stopping"));
         }
     }
 
@@ -667,7 +667,7 @@ public final class AdminServer implements AutoCloseable {
                 throw adminException;
             }
             LOG.error("the admin API's backend failed", cause);
-            throw new AdminException(Kind.FAULT, "a fault in the master, see its log: " + cause, e);
+            throw new AdminException(Kind.INTERNAL_ERROR, "a fault in the master, see its log: " + cause, e);
         }
     }
 

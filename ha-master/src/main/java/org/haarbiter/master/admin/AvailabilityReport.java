@@ -65,7 +65,7 @@ final class AvailabilityReport {
             return null;
         }
         TreeMap<String, String> details = new TreeMap<>(event.details());
-        details.keySet().removeIf(name -> name.startsWith("saw_") || name.equals("evidence"));
+        details.keySet().removeIf(name -> name.startsWith("reported_") || name.equals("evidence"));
         return new AuditEvent(
                 event.index(),
                 event.timestampMillis(),
@@ -139,7 +139,7 @@ final class AvailabilityReport {
                     ongoing = WriteOutage.of(event);
                     candidate = "";
                 }
-                case CANDIDATE_CHOSEN -> candidate = event.details().getOrDefault("candidate", "");
+                case CANDIDATE_SELECTED -> candidate = event.details().getOrDefault("candidate", "");
                 case SWITCH_COMPLETED -> {
                     WriteOutage finished = ongoing != null ? ongoing : WriteOutage.of(event);
                     if (finished != null) {
@@ -157,8 +157,8 @@ final class AvailabilityReport {
                     ongoing = null;
                     candidate = "";
                 }
-                case SWITCH_ABANDONED -> candidate = "";
-                case NAMES_PUBLISHED -> {
+                case SWITCH_ABORTED -> candidate = "";
+                case DNS_PUBLISHED -> {
                     // Only measured.
                 }
             }

@@ -154,7 +154,7 @@ final class GroupProblemFinder {
     private void findGroupProblems() {
         problems.addAll(masterInfo.groupProblems().apply(name));
         Explanation decisive = observed.decisiveRule();
-        Explanation blocking = decisive != null && decisive.outcome().equals("holds") ? decisive : null;
+        Explanation blocking = decisive != null && decisive.outcome().equals("blocks") ? decisive : null;
         if (group == null) {
             if (blocking != null) {
                 problems.add(blockedProblem(ProblemCode.GROUP_NOT_ADOPTED, "Automatic failover is off: ", blocking));

@@ -151,7 +151,7 @@ final class GroupViewBuilder {
     private List<String> unreachableSites() {
         TreeMap<String, Boolean> unreachable = new TreeMap<>();
         members.forEach(
-                member -> unreachable.merge(member.site(), member.state().equals("silent"), Boolean::logicalAnd));
+                member -> unreachable.merge(member.site(), member.state().equals("unreachable"), Boolean::logicalAnd));
         unreachable.values().removeIf(all -> !all);
         return List.copyOf(unreachable.keySet());
     }
@@ -312,7 +312,7 @@ final class GroupViewBuilder {
     private String summaryMessage() {
         Explanation decisive = observed.decisiveRule();
         if (decisive != null) {
-            return decisive.outcome().equals("acts")
+            return decisive.outcome().equals("fires")
                     ? "rule " + decisive.rule().name() + " acts now: " + decisive.message()
                     : "rule " + decisive.rule().name() + " holds everything after it back: " + decisive.message();
         }

@@ -137,7 +137,7 @@ final class MemberProblemFinder {
 
     /** Describes a server that its agent hasn't reached. The agent runs, so nobody needs to look for it. */
     private static Problem unattachedProblem(MemberReport unattached) {
-        if (unattached.state() == ServerState.REFUSING) {
+        if (unattached.state() == ServerState.REJECTING) {
             return Problem.warning(
                     ProblemCode.SERVER_REJECTS_CLIENTS,
                     Problem.withPeriod(
@@ -170,7 +170,7 @@ final class MemberProblemFinder {
                         ProblemCode.SERVER_STARTING,
                         "The server is starting" + detail,
                         "Wait, or check its error log.");
-            case REFUSING ->
+            case REJECTING ->
                 Problem.warning(
                         ProblemCode.SERVER_REJECTS_CLIENTS,
                         "The server rejects clients or writes" + detail,

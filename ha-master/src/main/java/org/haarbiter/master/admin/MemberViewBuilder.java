@@ -53,7 +53,7 @@ final class MemberViewBuilder {
                 (recorded == null ? report.address() : recorded.address()).toString(),
                 report.version(),
                 role,
-                fresh ? Views.label(report.state()) : unattached != null ? Views.label(unattached.state()) : "silent",
+                fresh ? Views.label(report.state()) : unattached != null ? Views.label(unattached.state()) : "unreachable",
                 isHealthy(role, lastReport),
                 report.detail(),
                 new MemberView.Writes(
@@ -76,7 +76,7 @@ final class MemberViewBuilder {
                                 lastReport.received().transactions()
                                         - lastReport.applied().transactions()),
                         // The lag that a server had before it stopped answering says nothing of now.
-                        fresh && (report.state() == ServerState.RUNNING || report.state() == ServerState.REFUSING)
+                        fresh && (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING)
                                 ? Views.nullIfUnknown(report.lagMillis())
                                 : null),
                 new MemberView.Agent(
@@ -106,7 +106,7 @@ final class MemberViewBuilder {
                         : unattached != null ? unattached.address().toString() : "",
                 "",
                 role,
-                unattached != null ? Views.label(unattached.state()) : "silent",
+                unattached != null ? Views.label(unattached.state()) : "unreachable",
                 false,
                 "",
                 new MemberView.Writes(false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0),

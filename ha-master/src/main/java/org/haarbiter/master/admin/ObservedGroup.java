@@ -147,7 +147,7 @@ final class ObservedGroup {
     @Nullable
     Explanation decisiveRule() {
         for (Explanation e : explanations) {
-            if (e.outcome().equals("acts") || e.outcome().equals("holds")) {
+            if (e.outcome().equals("fires") || e.outcome().equals("blocks")) {
                 return e;
             }
         }
@@ -161,11 +161,11 @@ final class ObservedGroup {
             return null;
         }
         Explanation decisive = decisiveRule();
-        if (decisive != null && decisive.rule() != Rule.ABANDON) {
+        if (decisive != null && decisive.rule() != Rule.ABORT_SWITCHOVER) {
             return decisive;
         }
         Rule expectedRule = group.phase() instanceof Phase.Draining
-                ? Rule.CHOOSE_DRAINED
+                ? Rule.SELECT_SWITCHOVER_CANDIDATE
                 : group.phase() instanceof Phase.Drilling ? Rule.DRILL : Rule.COMPLETE;
         return explanations.stream()
                 .filter(e -> e.rule() == expectedRule)
@@ -183,10 +183,10 @@ final class ObservedGroup {
         if (group.isOutOfService(member)) {
             return "fenced";
         }
-        if (recorded.status() == MembershipStatus.FOLLOWING) {
+        if (recorded.status() == MembershipStatus.IN_SYNC) {
             return "replica";
         }
-        return recorded.donor() == null ? "away" : "rebuilt";
+        return recorded.donor() == null ? "out-of-sync" : "rebuilt";
     }
 
     @Nullable

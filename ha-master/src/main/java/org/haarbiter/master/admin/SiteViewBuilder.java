@@ -138,10 +138,10 @@ public final class SiteViewBuilder {
                 .count();
         String actorText = Problem.withPeriod(" by " + evacuation.actor() + ": " + evacuation.reason()) + " ";
         boolean stopped =
-                evacuation.stage() == Evacuation.Stage.STOPPED || evacuation.stage() == Evacuation.Stage.RETURN_STOPPED;
+                evacuation.stage() == Evacuation.Stage.STOPPED || evacuation.stage() == Evacuation.Stage.FAILBACK_STOPPED;
         String suffix = stopped ? ", and no further one is moved." : ".";
         return switch (evacuation.stage()) {
-            case LEAVING, STOPPED ->
+            case EVACUATING, STOPPED ->
                 Remedy.run("To bring the groups back", "return " + name)
                         .problem(
                                 ProblemCode.SITE_EVACUATED,
@@ -149,7 +149,7 @@ public final class SiteViewBuilder {
                                 "The site is evacuated" + actorText
                                         + evacuation.movedGroups().size() + " group(s) have left, " + remaining
                                         + (remaining == 1 ? " is" : " are") + " still there" + suffix);
-            case RETURNING, RETURN_STOPPED ->
+            case FAILING_BACK, FAILBACK_STOPPED ->
                 Remedy.run("To leave the groups where they are", "return " + name + " --stay")
                         .problem(
                                 ProblemCode.SITE_EVACUATED,

@@ -25,16 +25,16 @@ import org.jspecify.annotations.Nullable;
 /** Puts the lines of the switch log together to switches: one for each epoch of a group. */
 final class SwitchHistory {
     private static final String MICROS_SUFFIX = "_micros";
-    private static final String EVIDENCE_PREFIX = "saw_";
+    private static final String EVIDENCE_PREFIX = "reported_";
 
     /** The maximum size of an answer's events, in characters. An answer is written as a whole, and a master's heap is small. */
     private static final int MAX_RESPONSE_CHARS = 1_000_000;
 
     /** The lines that are shown with the switch of their epoch, though they are no steps of it. */
-    private static final Set<String> ATTACHED_KINDS = Set.of("hook-ended", "note");
+    private static final Set<String> ATTACHED_KINDS = Set.of("hook-finished", "note");
 
     private static final List<String> PHASES =
-            List.of("prepared", "start_committed", "sealed", "drained", "choice_committed", "promoted", "names");
+            List.of("prepared", "start_committed", "sealed", "drained", "candidate_committed", "promoted", "dns");
 
     private record Key(String group, long epoch) {}
 
@@ -178,9 +178,9 @@ final class SwitchHistory {
         AuditEvent first = events.get(0);
         AuditEvent started = find(events, SwitchStep.SWITCH_STARTED);
         AuditEvent adopted = find(events, SwitchStep.GROUP_ADOPTED);
-        AuditEvent chosen = find(events, SwitchStep.CANDIDATE_CHOSEN);
+        AuditEvent chosen = find(events, SwitchStep.CANDIDATE_SELECTED);
         AuditEvent completed = find(events, SwitchStep.SWITCH_COMPLETED);
-        boolean aborted = find(events, SwitchStep.SWITCH_ABANDONED) != null;
+        boolean aborted = find(events, SwitchStep.SWITCH_ABORTED) != null;
         Group group = state.group(key.group());
         boolean isCurrentEpoch = group != null && group.epoch() == key.epoch();
         String from = detail(started, "from");
@@ -229,7 +229,7 @@ final class SwitchHistory {
                 new SwitchView.Safety(
                         detail(started, "accept_data_loss").equals("true"),
                         detail(chosen, "proof"),
-                        detail(chosen, "up_to")),
+                        detail(chosen, "target_position")),
                 outage == null
                         ? null
                         : outageView(
@@ -238,7 +238,7 @@ final class SwitchHistory {
                 completed == null ? null : Math.max(0, completed.timestampMillis() - first.timestampMillis()),
                 phases,
                 timeline(phases),
-                dnsState(masterInfo, group, isCurrentEpoch, find(events, SwitchStep.NAMES_PUBLISHED) != null),
+                dnsState(masterInfo, group, isCurrentEpoch, find(events, SwitchStep.DNS_PUBLISHED) != null),
                 evidence,
                 // A hook before the switch ended before its first step.
                 events.stream()
@@ -264,7 +264,7 @@ final class SwitchHistory {
 
     /** Both phases count from the choice of the candidate. A leader that did not see the choice logs 0 for DNS. */
     private static @Nullable Long dnsDelayMillis(Map<String, Double> phases) {
-        Double dnsMillis = phases.get("names");
+        Double dnsMillis = phases.get("dns");
         Double promotedMillis = phases.get("promoted");
         return dnsMillis == null || dnsMillis == 0 || promotedMillis == null
                 ? null
@@ -293,7 +293,7 @@ final class SwitchHistory {
             return "unknown";
         }
         // Only a planned switch is ever abandoned.
-        if (aborted || detail(started, "planned").equals("true")) {
+        if (aborted || detail(started, "switchover").equals("true")) {
             return "switchover";
         }
         return detail(started, "trigger").equals("MANUAL") ? "manual" : "failover";
@@ -301,12 +301,12 @@ final class SwitchHistory {
 
     private static String outcome(boolean aborted, @Nullable AuditEvent completed, boolean isCurrentEpoch) {
         if (aborted) {
-            return "abandoned";
+            return "aborted";
         }
         if (completed != null) {
             return "completed";
         }
-        return isCurrentEpoch ? "under-way" : "superseded";
+        return isCurrentEpoch ? "in-progress" : "superseded";
     }
 
     private static String dnsState(

@@ -45,7 +45,7 @@ final class SwitchTimes {
         } else if (phase instanceof Phase.Promoting) {
             selectedNanos = nowNanos;
             recordDuration(switchover ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
-            recordDuration("choice_committed_micros", decidedNanos, nowNanos);
+            recordDuration("candidate_committed_micros", decidedNanos, nowNanos);
         }
     }
 

@@ -83,7 +83,7 @@ final class LastSwitchIndex {
         List<AuditEvent> steps = inProgress.get(group);
         if (steps != null && step != null) {
             steps.add(event);
-            if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.SWITCH_ABANDONED) {
+            if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.SWITCH_ABORTED) {
                 WhyView.CompletedSwitch lastSwitch = Views.lastSuccessfulSwitch(steps, state, masterInfo, group);
                 inProgress.remove(group);
                 if (lastSwitch != null) {

@@ -372,7 +372,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             return task.call();
         } catch (IOException e) {
             throw new CompletionException(new AdminException(
-                    AdminException.Kind.FAULT,
+                    AdminException.Kind.INTERNAL_ERROR,
                     "this master's switch log can't be read: " + e.getMessage() + " (mend its permissions)",
                     e));
         } catch (Exception e) {

@@ -215,7 +215,7 @@ final class MasterMetrics {
             if (outage != null) {
                 observe(outage, event.timestampMillis());
             }
-            if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.NAMES_PUBLISHED) {
+            if (step == SwitchStep.SWITCH_COMPLETED || step == SwitchStep.DNS_PUBLISHED) {
                 for (Map.Entry<String, String> detail : event.details().entrySet()) {
                     if (detail.getKey().endsWith(MICROS_SUFFIX)) {
                         String phase =

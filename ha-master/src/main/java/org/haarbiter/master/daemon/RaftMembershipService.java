@@ -38,8 +38,8 @@ final class RaftMembershipService {
                         actor,
                         reason,
                         master,
-                        MasterChange.LEAVES,
-                        MasterChange.STAYS,
+                        MasterChange.LEAVING,
+                        MasterChange.REMOVAL_FAILED,
                         () -> log.removeMember(master),
                         MasterChange.REMOVED.description())
                 : recordAfter(actor, reason, master, MasterChange.REMOVED, log.removeMember(master));
@@ -51,8 +51,8 @@ final class RaftMembershipService {
                 actor,
                 reason,
                 master,
-                MasterChange.TAKES_OVER,
-                MasterChange.TAKES_NOT,
+                MasterChange.LEADER_TRANSFER,
+                MasterChange.LEADER_TRANSFER_FAILED,
                 () -> log.transferLeadership(master),
                 "leads");
     }

@@ -98,18 +98,18 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     private enum TaskState {
-        RESTS,
+        IDLE,
         /** The work waits for a retry. */
-        WAITS,
-        DUE,
-        UNDER_WAY
+        BACKING_OFF,
+        QUEUED,
+        RUNNING
     }
 
     /** The publishing state of one group. Guarded by the lock on the map of all works. */
     private static final class Task {
         final String group;
         DesiredRecords desired;
-        TaskState state = TaskState.RESTS;
+        TaskState state = TaskState.IDLE;
 
         /** The number of the newest wait; the end of an older wait is ignored. */
         int retryId;
@@ -212,7 +212,7 @@ public final class DnsPublisher implements AutoCloseable {
             task.desired = desired;
             task.failures = 0;
             task.published = false;
-            if (task.state != TaskState.UNDER_WAY) {
+            if (task.state != TaskState.RUNNING) {
                 enqueue(task, Step.UPDATE);
             }
         }
@@ -231,7 +231,7 @@ public final class DnsPublisher implements AutoCloseable {
                 if (group.isEmpty() || group.equals(task.group)) {
                     task.published = false;
                     task.failures = 0;
-                    if (task.state != TaskState.UNDER_WAY) {
+                    if (task.state != TaskState.RUNNING) {
                         enqueue(task, Step.UPDATE);
                     }
                     sent++;
@@ -307,7 +307,7 @@ public final class DnsPublisher implements AutoCloseable {
             if (task != null) {
                 setStatus(task, null);
             }
-            if (task != null && task.state == TaskState.DUE) {
+            if (task != null && task.state == TaskState.QUEUED) {
                 queues.values().forEach(queue -> queue.remove(task));
             }
         }
@@ -366,10 +366,10 @@ public final class DnsPublisher implements AutoCloseable {
 
     /** Moves the work from its present place into the queue for this step. The caller holds the lock. */
     private void enqueue(Task task, Step step) {
-        if (task.state == TaskState.DUE) {
+        if (task.state == TaskState.QUEUED) {
             queues.values().forEach(queue -> queue.remove(task));
         }
-        task.state = TaskState.DUE;
+        task.state = TaskState.QUEUED;
         task.retryId++;
         queue(step).add(task);
         if (idleWorkers > 0) {
@@ -388,7 +388,7 @@ public final class DnsPublisher implements AutoCloseable {
 
     /** Puts the work into a queue after a delay. The caller holds the lock. */
     private void scheduleRetry(Task task, long millis) {
-        task.state = TaskState.WAITS;
+        task.state = TaskState.BACKING_OFF;
         int retryId = ++task.retryId;
         timer.schedule(
                 () -> {
@@ -422,7 +422,7 @@ public final class DnsPublisher implements AutoCloseable {
                 List<Attempt> attempts = new ArrayList<>();
                 while (canStart(step) && !queue(step).isEmpty() && attempts.size() < MAX_BATCH_SIZE) {
                     Task task = queue(step).remove();
-                    task.state = TaskState.UNDER_WAY;
+                    task.state = TaskState.RUNNING;
                     attempts.add(new Attempt(task, task.desired));
                 }
                 if (!attempts.isEmpty()) {
@@ -534,7 +534,7 @@ public final class DnsPublisher implements AutoCloseable {
             }
             changed = !status.equals(task.status);
             setStatus(task, status);
-            task.state = TaskState.RESTS;
+            task.state = TaskState.IDLE;
             if (!task.desired.equals(attempt.desired())) {
                 enqueue(task, Step.UPDATE);
             } else {
@@ -604,7 +604,7 @@ public final class DnsPublisher implements AutoCloseable {
     private void verifyAll() {
         synchronized (tasks) {
             for (Task task : tasks.values()) {
-                if (task.state == TaskState.RESTS && task.status != null && task.status.served()) {
+                if (task.state == TaskState.IDLE && task.status != null && task.status.served()) {
                     enqueue(task, Step.CHECK);
                 }
             }

@@ -62,7 +62,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
             SortedSet<String> members = switch (entry.getValue().target()) {
                 case PRIMARY -> primary(group);
                 case REPLICAS -> readers(group);
-                case NOBODY -> new TreeSet<String>();
+                case NONE -> new TreeSet<String>();
                 case MEMBERS -> resolvePinned(entry, group, problems);
             };
             names.add(addressName(entry.getKey(), members, group));

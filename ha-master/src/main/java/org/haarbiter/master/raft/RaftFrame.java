@@ -25,7 +25,7 @@ record RaftFrame(PeerMessage kind, long callId, Message message) {
     /** The reply to a greeting of another format version: an error whose code is the sender's version. */
     static RaftFrame versionReply(int version) {
         return new RaftFrame(
-                PeerMessage.ERROR_ANSWER,
+                PeerMessage.ERROR_RESPONSE,
                 VERSION_REPLY,
                 RpcRequests.ErrorResponse.newBuilder().setErrorCode(version).build());
     }

@@ -43,7 +43,7 @@ class AvailabilityReportTest {
     private long index;
 
     private static Member member(String name, String site) {
-        return new Member(name, site, new HostPort(name, 3306), "id-" + name, true, MembershipStatus.FOLLOWING, null);
+        return new Member(name, site, new HostPort(name, 3306), "id-" + name, true, MembershipStatus.IN_SYNC, null);
     }
 
     /** db-1 in north is the primary, db-2 is in south. */
@@ -94,7 +94,7 @@ class AvailabilityReportTest {
     @Test
     void outageIncludesDetection() {
         addSwitchStart(20_000, 2, "db-1", failure(100, false, 20_000));
-        addEvent(20_300, 2, "candidate-chosen", "candidate", "db-2");
+        addEvent(20_300, 2, "candidate-selected", "candidate", "db-2");
         addEvent(20_900, 2, "switch-completed", "promoted_micros", "600000");
 
         ReportView report = report("");
@@ -194,7 +194,7 @@ class AvailabilityReportTest {
     void supersededSwitchCountsOnceAndOngoingSwitchLastsUntilNow() {
         addSwitchStart(20_000, 2, "db-1", failure(0, false, 20_000));
         addSwitchStart(25_000, 3, "db-1", failure(0, false, 20_000));
-        addEvent(26_000, 3, "candidate-chosen", "candidate", "db-2");
+        addEvent(26_000, 3, "candidate-selected", "candidate", "db-2");
         addEvent(30_000, 3, "switch-completed");
         addSwitchStart(90_000, 4, "db-2", failure(0, false, 90_000));
 
@@ -210,7 +210,7 @@ class AvailabilityReportTest {
         addEvent(50_000, 1, "group-adopted", "primary", "db-1");
         addEvent(50_100, 1, "switch-completed");
         addSwitchStart(60_000, 2, "db-1", new WriteOutage(true, false, Detection.NONE, 60_000));
-        addEvent(60_050, 2, "candidate-chosen", "candidate", "db-2");
+        addEvent(60_050, 2, "candidate-selected", "candidate", "db-2");
         addEvent(60_080, 2, "switch-completed");
 
         ReportView.Row line = report("").groups().get(0);

@@ -38,7 +38,7 @@ class SwitchHistoryTest {
                 kind,
                 "arbiter",
                 position,
-                new TreeMap<>(Map.of("up_to", position, "saw_a", position, "sealed_micros", "1234567")));
+                new TreeMap<>(Map.of("target_position", position, "reported_a", position, "sealed_micros", "1234567")));
     }
 
     private static int length(EventView event) {
@@ -61,7 +61,7 @@ class SwitchHistoryTest {
     void truncatesLongTextButKeepsNumericDetails() {
         AuditEvent event = event(1, "switch-started");
         assertThat(event.message()).hasSizeBetween(1_000, 10_000).endsWith("x...");
-        assertThat(event.details().get("up_to")).hasSizeLessThan(10_000);
+        assertThat(event.details().get("target_position")).hasSizeLessThan(10_000);
         assertThat(event.details()).containsEntry("sealed_micros", "1234567");
     }
 
@@ -86,7 +86,7 @@ class SwitchHistoryTest {
 
     @Test
     void truncatedLogReportsCutoffAndOmitsPartialSwitches() throws Exception {
-        AuditLogView log = queryLog("names-published");
+        AuditLogView log = queryLog("dns-published");
         assertThat(log.switches()).isEmpty();
         assertThat(log.truncatedAtMillis()).isEqualTo(1);
     }

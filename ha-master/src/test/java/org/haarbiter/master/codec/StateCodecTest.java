@@ -50,7 +50,7 @@ class StateCodecTest {
     private final StateCodec codec = new StateCodec();
 
     private static Member member(String name, int lastOctet) {
-        return member(name, lastOctet, MembershipStatus.FOLLOWING);
+        return member(name, lastOctet, MembershipStatus.IN_SYNC);
     }
 
     private static Member member(String name, int lastOctet, MembershipStatus status) {
@@ -78,7 +78,7 @@ class StateCodecTest {
     /** One of each kind, in an order in which each has an effect. */
     private static List<LogEntry> allEntries() {
         TreeMap<String, Member> members = new TreeMap<>(Map.of("a", member("a", 1), "b", member("b", 2)));
-        TreeMap<String, String> details = new TreeMap<>(Map.of("saw_a", "dead", "x_micros", "12"));
+        TreeMap<String, String> details = new TreeMap<>(Map.of("reported_a", "dead", "x_micros", "12"));
         TreeSet<HostPort> addresses =
                 new TreeSet<>(Set.of(new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.2", 3306)));
         return List.of(
@@ -161,7 +161,7 @@ class StateCodecTest {
                         "web",
                         "one",
                         new CheckedEndpoint.ManualOverride(
-                                CheckedEndpoint.OverrideMode.HELD_IN, "me", "I know better", 6),
+                                CheckedEndpoint.OverrideMode.FORCED_UP, "me", "I know better", 6),
                         "me",
                         "I know better",
                         6),
@@ -189,7 +189,7 @@ class StateCodecTest {
                 new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
                 new MemberEntries.RebuildStarted("g", 1, "c", null, "a", "me", "parted", details, 6),
                 new MemberEntries.RebuildStarted(
-                        "g", 1, "d", member("d", 4, MembershipStatus.AWAY), "a", "me", "away before", details, 6),
+                        "g", 1, "d", member("d", 4, MembershipStatus.OUT_OF_SYNC), "a", "me", "away before", details, 6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),
                 new FleetEntries.Resumed("g", "me", "done", 8),
                 new FleetEntries.DowntimeStarted("g", "c", "me", "another disk", 8, 60_000),
@@ -202,7 +202,7 @@ class StateCodecTest {
                 new SwitchEntries.PreparationAborted("g", 1, "too far behind", 9),
                 new FleetEntries.MasterChanged(
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "me", "m1's host is old", 9),
-                new FleetEntries.MasterChanged("m1 (10.0.0.1:7101)", MasterChange.STAYS, "no quorum", "me", "old", 9),
+                new FleetEntries.MasterChanged("m1 (10.0.0.1:7101)", MasterChange.REMOVAL_FAILED, "no quorum", "me", "old", 9),
                 new SwitchEntries.SwitchStarted(
                         "g",
                         1,

@@ -151,7 +151,7 @@ class EndpointVotingTest {
         AuditEvent event = arbiter.state()
                 .recentEvents()
                 .get(arbiter.state().recentEvents().size() - 1);
-        assertThat(event.kind()).isEqualTo("endpoints-judged");
+        assertThat(event.kind()).isEqualTo("endpoint-health-changed");
         assertThat(event.group()).isEqualTo("web");
         assertThat(event.message())
                 .isEqualTo("endpoints: c is unhealthy (m1: refused; m3: refused), no clients are sent to it any more");
@@ -325,7 +325,7 @@ class EndpointVotingTest {
         assertThat(override("a", AdminCommand.ClearEndpointOverride::new).message())
                 .isEqualTo("a isn't held, it is drained");
         assertThat(override("b", AdminCommand.UndrainEndpoint::new).message())
-                .isEqualTo("b isn't drained, it is held out");
+                .isEqualTo("b isn't drained, it is forced down");
         assertThat(override("c", AdminCommand.ClearEndpointOverride::new).message())
                 .isEqualTo("c isn't held");
         commit(override("a", AdminCommand.UndrainEndpoint::new));
@@ -334,7 +334,7 @@ class EndpointVotingTest {
                         .state()
                         .override())
                 .isEqualTo(new CheckedEndpoint.ManualOverride(
-                        CheckedEndpoint.OverrideMode.HELD_IN, "ann", "work", nowMillis));
+                        CheckedEndpoint.OverrideMode.FORCED_UP, "ann", "work", nowMillis));
         commit(override("b", AdminCommand.ClearEndpointOverride::new));
         assertThat(webGroup().served()).containsExactly("a", "b", "c");
         assertThat(override("d", AdminCommand.DrainEndpoint::new).message()).startsWith("no endpoint 'd' in 'web'");

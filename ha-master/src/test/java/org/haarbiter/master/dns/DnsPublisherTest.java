@@ -42,7 +42,7 @@ class DnsPublisherTest {
         await("served", () -> isServed(1));
         assertThat(publisher.warnings("orders")).isEmpty();
 
-        dns.setBehavior(Behavior.REFUSES);
+        dns.setBehavior(Behavior.REJECT_UPDATES);
         await("warned of", () -> !publisher.warnings("orders").isEmpty());
         assertThat(publisher.warnings("orders"))
                 .singleElement()
@@ -51,7 +51,7 @@ class DnsPublisherTest {
                 .contains(REJECTION);
         assertThat(isServed(1)).isTrue();
 
-        dns.setBehavior(Behavior.ANSWERS);
+        dns.setBehavior(Behavior.NORMAL);
         await("forgotten", () -> publisher.warnings("orders").isEmpty());
         assertThat(dns.changeCount()).isEqualTo(1);
     }
@@ -60,7 +60,7 @@ class DnsPublisherTest {
     void removedGroupHasNoWarnings() {
         publisher.publish(desired(1, "10.0.0.1"));
         await("served", () -> isServed(1));
-        dns.setBehavior(Behavior.REFUSES);
+        dns.setBehavior(Behavior.REJECT_UPDATES);
         await("warned of", () -> !publisher.warnings("orders").isEmpty());
         publisher.removeAll();
         assertThat(publisher.warnings("orders")).isEmpty();
@@ -68,14 +68,14 @@ class DnsPublisherTest {
 
     @Test
     void retriesRejectedUpdateUntilAccepted() {
-        dns.setBehavior(Behavior.REFUSES);
+        dns.setBehavior(Behavior.REJECT_UPDATES);
         publisher.publish(desired(2, "10.0.0.2"));
         await("refused", () -> publisher.status("orders") != null);
         assertThat(publisher.status("orders"))
                 .satisfies(s -> assertThat(s.served()).isFalse())
                 .satisfies(s -> assertThat(s.detail()).isEqualTo(REJECTION));
 
-        dns.setBehavior(Behavior.ANSWERS);
+        dns.setBehavior(Behavior.NORMAL);
         await("served", () -> isServed(2));
         assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
     }
@@ -165,7 +165,7 @@ class DnsPublisherTest {
         BlockingDns blocking = new BlockingDns();
         blocking.updatePermits.release(1_000);
         blocking.readPermits.release(1_000);
-        blocking.dns.setBehavior(Behavior.REFUSES);
+        blocking.dns.setBehavior(Behavior.REJECT_UPDATES);
         long hourMillis = Duration.ofHours(1).toMillis();
         AtomicBoolean backedOff = new AtomicBoolean();
         try (DnsPublisher retryingPublisher =
@@ -175,7 +175,7 @@ class DnsPublisherTest {
                 })) {
             retryingPublisher.publish(desired("orders", 1, "10.0.0.1"));
             await("the retry is an hour away", backedOff::get);
-            blocking.dns.setBehavior(Behavior.ANSWERS);
+            blocking.dns.setBehavior(Behavior.NORMAL);
             retryingPublisher.publish(desired("orders", 2, "10.0.0.2"));
             await("updated", () -> blocking.dns.addresses("rw.orders").equals(List.of("10.0.0.2")));
         }

@@ -77,7 +77,7 @@ class ZoneBuilderTest {
     }
 
     private static Member member(String name, String site, String host) {
-        return new Member(name, site, new HostPort(host, 3306), "id-" + name, true, MembershipStatus.FOLLOWING, null);
+        return new Member(name, site, new HostPort(host, 3306), "id-" + name, true, MembershipStatus.IN_SYNC, null);
     }
 
     private static List<String> resolve(ZoneContents contents, String name, String region) {

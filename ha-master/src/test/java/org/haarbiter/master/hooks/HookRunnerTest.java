@@ -63,7 +63,7 @@ class HookRunnerTest {
                 HostPort address = new HostPort(member + "." + name, 3306);
                 members.put(
                         member,
-                        new Member(member, "north", address, "id-" + member, true, MembershipStatus.FOLLOWING, null));
+                        new Member(member, "north", address, "id-" + member, true, MembershipStatus.IN_SYNC, null));
             }
             PositionKind kind = PositionKind.MYSQL_GTID;
             apply(new MemberEntries.GroupAdopted(

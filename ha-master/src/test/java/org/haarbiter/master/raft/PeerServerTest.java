@@ -153,7 +153,7 @@ class PeerServerTest {
             writeFrame(out, 1, ping());
             DataInputStream in = new DataInputStream(socket.getInputStream());
             byte[] response = new byte[in.readInt() - RaftFrame.HEADER_BYTES];
-            assertThat(in.readByte()).isEqualTo((byte) PeerMessage.ERROR_ANSWER.number());
+            assertThat(in.readByte()).isEqualTo((byte) PeerMessage.ERROR_RESPONSE.number());
             assertThat(in.readLong()).isEqualTo(7);
             in.readFully(response);
             assertThat(RpcRequests.ErrorResponse.parseFrom(response).getErrorMsg())

@@ -83,7 +83,7 @@ class EvacuationTest extends TenGroupFixture {
         assertThat(groupsInNorth()).isEmpty();
         assertThat(state.site("north").isAvoided()).isTrue();
 
-        assertThat(evacuate(Evacuation.Action.RETURN, 3)).contains("6 group(s) come back");
+        assertThat(evacuate(Evacuation.Action.FAILBACK, 3)).contains("6 group(s) come back");
         assertThat(runSwitchovers(10_000))
                 .hasSize(NORTH_GROUPS)
                 .startsWith("g4")
@@ -118,7 +118,7 @@ class EvacuationTest extends TenGroupFixture {
         assertThat(evacuate(Evacuation.Action.STOP, 0)).contains("already");
         runSwitchovers(10_000);
         assertThat(groupsInNorth()).hasSize(NORTH_GROUPS - 2);
-        evacuate(Evacuation.Action.RETURN, 2);
+        evacuate(Evacuation.Action.FAILBACK, 2);
         assertThat(runSwitchovers(10_000)).hasSize(2);
         assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
     }
@@ -127,7 +127,7 @@ class EvacuationTest extends TenGroupFixture {
     void failbackIncludesGroupThatIsStillLeaving() {
         evacuate(Evacuation.Action.EVACUATE, 1);
         runSwitchovers(STEP_MILLIS);
-        assertThat(evacuate(Evacuation.Action.RETURN, 1)).contains("come back");
+        assertThat(evacuate(Evacuation.Action.FAILBACK, 1)).contains("come back");
         runSwitchovers(10_000);
         assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
         assertThat(state.sites()).isEmpty();

@@ -38,7 +38,7 @@ class MassFailureTest extends TenGroupFixture {
 
     private String explain(int group) {
         return arbiter.explain("g" + group, nanos(), nowMillis).stream()
-                .filter(e -> e.rule() == Rule.PRIMARY_SILENT)
+                .filter(e -> e.rule() == Rule.PRIMARY_UNREACHABLE)
                 .map(Explanation::message)
                 .collect(Collectors.joining());
     }

@@ -675,7 +675,7 @@ final class MasterScenario {
         return switch (action) {
             case EVACUATE -> new AdminCommand.Evacuate(site, "ann", reason);
             case STOP -> new AdminCommand.StopEvacuation(site, "ann", reason);
-            case RETURN -> new AdminCommand.Failback(site, "ann", reason);
+            case FAILBACK -> new AdminCommand.Failback(site, "ann", reason);
             case END -> new AdminCommand.EndEvacuation(site, "ann", reason);
         };
     }
@@ -733,13 +733,13 @@ final class MasterScenario {
         if (entry != null) {
             Explanation fired = decisiveExplanation(currentLeader);
             recordProposal(currentLeader, entry);
-            print(fired.rule() + " acts: " + fired.message());
+            print(fired.rule() + " fires: " + fired.message());
             print("proposes " + describeEntry(entry));
             printedBlock = "";
         } else if (proposed == null) {
             Explanation decisive = decisiveExplanation(currentLeader);
             // A time that grows with each heartbeat is no news.
-            String blockText = decisive.outcome().equals("holds")
+            String blockText = decisive.outcome().equals("blocks")
                     ? decisive.rule() + " " + decisive.message().replaceAll("[0-9]+ ms", "N ms")
                     : "";
             if (!blockText.isEmpty() && !blockText.equals(printedBlock)) {
@@ -763,7 +763,7 @@ final class MasterScenario {
     private Explanation decisiveExplanation(Arbiter currentLeader) {
         List<Explanation> all = currentLeader.explain(GROUP, nanos(), wallMillis());
         for (Explanation explanation : all) {
-            if (explanation.outcome().equals("acts") || explanation.outcome().equals("holds")) {
+            if (explanation.outcome().equals("fires") || explanation.outcome().equals("blocks")) {
                 return explanation;
             }
         }
@@ -954,7 +954,7 @@ final class MasterScenario {
     }
 
     private static String describeMember(Member member) {
-        return member.name() + " " + member.status().name().toLowerCase(Locale.ROOT);
+        return member.name() + " " + member.status().name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     private static String describePhase(Phase phase) {

@@ -33,11 +33,11 @@ class MasterScenariosTest {
         List<String> missing = new ArrayList<>();
         for (Rule rule : Rule.values()) {
             // A pause only ever holds.
-            if (rule != Rule.PAUSED && !all.contains(" " + rule + " acts: ")) {
-                missing.add(rule + " acts");
+            if (rule != Rule.PAUSED && !all.contains(" " + rule + " fires: ")) {
+                missing.add(rule + " fires");
             }
-            if (!Pattern.compile(" " + rule + " (holds|passes): ").matcher(all).find()) {
-                missing.add(rule + " holds or passes");
+            if (!Pattern.compile(" " + rule + " (blocks|skipped): ").matcher(all).find()) {
+                missing.add(rule + " blocks or is skipped");
             }
         }
         assertThat(missing).isEmpty();

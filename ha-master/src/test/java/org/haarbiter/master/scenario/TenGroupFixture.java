@@ -79,7 +79,7 @@ abstract class TenGroupFixture {
                             ScenarioAgent.address(name),
                             "id-" + name,
                             true,
-                            MembershipStatus.FOLLOWING,
+                            MembershipStatus.IN_SYNC,
                             null));
         }
         String instance = agent(new MemberName(group, "a")).heartbeat().report().instance();

@@ -143,7 +143,7 @@ public final class ArbiterApi {
      * MariaDB server may hold such a transaction without its number. It then fails to apply the primary's change to that row.
      */
     public static boolean needsRebuild(MemberView member) {
-        return member.role().equals("away")
+        return member.role().equals("out-of-sync")
                 && member.problems().stream()
                         .anyMatch(problem -> (problem.code() == ProblemCode.ERRANT_TRANSACTIONS
                                         && !problem.command().isEmpty())
@@ -156,7 +156,7 @@ public final class ArbiterApi {
                 && open(group)
                 && group.guarantees().requiredAcks() == group.guarantees().desiredAcks()
                 && group.members().stream().filter(MemberView::healthy).count() == members
-                && group.members().stream().noneMatch(m -> m.role().equals("away") || !isCaughtUp(group, m))
+                && group.members().stream().noneMatch(m -> m.role().equals("out-of-sync") || !isCaughtUp(group, m))
                 // A cluster has been compared with the primary; one that settings keep from promotion, too.
                 && group.members().stream()
                         .allMatch(m -> m.agent().electable() || m.problems().isEmpty())

@@ -308,7 +308,7 @@ public final class FaultScenarioRunner {
         GroupView initial = before;
         return cluster.api().switches(TestCluster.GROUP).stream()
                 .filter(s -> initial != null && s.epoch() > initial.epoch())
-                .filter(s -> !s.to().isEmpty() && !s.outcome().equals("abandoned"))
+                .filter(s -> !s.to().isEmpty() && !s.outcome().equals("aborted"))
                 .sorted(Comparator.comparingLong(SwitchView::epoch))
                 .toList();
     }

@@ -94,7 +94,7 @@ class ElasticsearchEngineIT {
 
                 putSettings(node, "\"cluster.routing.allocation.enable\":\"none\"");
                 putSettings(node, "\"cluster.blocks.read_only_allow_delete\":true");
-                assertThat(await(engine, obs -> obs.state() == ServerState.REFUSING)
+                assertThat(await(engine, obs -> obs.state() == ServerState.REJECTING)
                                 .detail())
                         .contains("cluster read-only / allow delete", "null for cluster.blocks.read_only_allow_delete");
                 Observation observation =

@@ -402,14 +402,14 @@ abstract class EngineContract<S extends DatabaseServer> {
             Observation full = node.await("it turns clients away", obs -> {
                 // The agent's own sessions come and go: what they leave free is taken, too.
                 connectOneMore(node, clients);
-                return obs.state() == ServerState.REFUSING;
+                return obs.state() == ServerState.REJECTING;
             });
             assertThat(full.detail()).contains(connectionsSetting() + " is 20");
             // An agent that starts now names the limit too, whether or not it gets a connection.
             try (EngineNode<S> newAgent = newNode(node.server, TestAccount.AGENT.password())) {
                 newAgent.await("the limit as the cause", obs -> {
                     connectOneMore(node, clients);
-                    return obs.state() == ServerState.REFUSING && obs.detail().contains(connectionsSetting());
+                    return obs.state() == ServerState.REJECTING && obs.detail().contains(connectionsSetting());
                 });
             }
         } finally {

@@ -1022,7 +1022,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 long row = id;
                 writes.add(CompletableFuture.runAsync(() -> writeWithRetries(primary, row), clients));
             }
-            primary.awaitState(ServerState.REFUSING);
+            primary.awaitState(ServerState.REJECTING);
             replica.server.restart();
             replica.awaitState(ServerState.RUNNING);
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);

@@ -90,7 +90,7 @@ public final class SearchCluster implements DerivedStore {
             } catch (HttpClientException e) {
                 lastFailure = new DerivedStoreException(
                         nodes.get(nodeIndex) + ": " + method + " " + path + ": " + e.getMessage(), e);
-                if (e.kind() == HttpClientException.Kind.REFUSED && e.status() < SERVER_ERROR) {
+                if (e.kind() == HttpClientException.Kind.REJECTED && e.status() < SERVER_ERROR) {
                     throw lastFailure;
                 }
                 currentNode = (nodeIndex + 1) % nodes.size();

@@ -82,7 +82,7 @@ public final class DiskCanary implements AutoCloseable {
                             + " ms (must be less than " + diskTimeoutMillis + ")");
         }
         String error = writeError;
-        return error == null ? null : new DiskFailure(ServerState.REFUSING, error);
+        return error == null ? null : new DiskFailure(ServerState.REJECTING, error);
     }
 
     /** Why the disk can't be watched; null where it is. */

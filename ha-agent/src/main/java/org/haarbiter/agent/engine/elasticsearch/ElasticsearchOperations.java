@@ -172,7 +172,7 @@ final class ElasticsearchOperations {
                     body,
                     deadline);
         } catch (HttpClientException e) {
-            if (e.kind() != HttpClientException.Kind.REFUSED) {
+            if (e.kind() != HttpClientException.Kind.REJECTED) {
                 LOG.info("may have changed the cluster: {} {} {}: {}", method, path, description, e.getMessage());
             }
             throw e;

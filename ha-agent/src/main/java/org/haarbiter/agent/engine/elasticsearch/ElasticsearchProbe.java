@@ -167,7 +167,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         try {
             responses = JsonHttpClient.await(future, deadlineNanos, "a look at the cluster");
         } catch (HttpClientException e) {
-            if (e.kind() == HttpClientException.Kind.NO_ANSWER && future.isCompletedExceptionally()) {
+            if (e.kind() == HttpClientException.Kind.TIMEOUT && future.isCompletedExceptionally()) {
                 send();
             }
             throw toProbeException(e);
@@ -341,7 +341,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 rejections.forEach(rejection -> causes.add(detail(rejection)));
             }
             detail = String.join("; ", causes);
-            state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REFUSING;
+            state = detail.isEmpty() ? ServerState.RUNNING : ServerState.REJECTING;
         }
         if (shardsOnHold && !mayChange) {
             problems.add(Problem.warning(
@@ -486,10 +486,10 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     }
 
     private ProbeException toProbeException(HttpClientException e) {
-        if (e.kind() == HttpClientException.Kind.NO_ANSWER) {
+        if (e.kind() == HttpClientException.Kind.TIMEOUT) {
             return ProbeException.timeout("the node at " + settings.address() + " hasn't answered yet");
         }
-        if (e.kind() == HttpClientException.Kind.LOST) {
+        if (e.kind() == HttpClientException.Kind.CONNECTION_LOST) {
             boolean mayBeTls = settings.ca() == null && monitor.server() == null;
             return ProbeException.connectionLost("can't connect to " + settings.address() + ": " + e.getMessage()
                     + (mayBeTls ? " (where nodes speak HTTPS, ca-file is missing)" : ""));

@@ -137,7 +137,7 @@ final class BackupServer implements AutoCloseable {
             } catch (IOException e) {
                 if (!closed) {
                     unavailable = Problem.warning(
-                            ProblemCode.COPY_PORT_UNAVAILABLE,
+                            ProblemCode.BACKUP_PORT_UNAVAILABLE,
                             "No member can be rebuilt from this one, because the agent cannot listen on "
                                     + settings.address().host() + ":"
                                     + settings.rebuild().backupPort() + " (" + e.getMessage() + ").",

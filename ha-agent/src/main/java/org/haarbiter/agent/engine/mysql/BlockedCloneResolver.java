@@ -123,7 +123,7 @@ final class BlockedCloneResolver implements AutoCloseable {
                 writeResolver.disconnectRemote(connection, server, deadline);
             }
         } catch (MysqlException e) {
-            if (e.kind() == MysqlException.Kind.LOST) {
+            if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 throw e;
             }
             LOG.warn("letting them go: {}; trying again", e.getMessage());
@@ -170,7 +170,7 @@ final class BlockedCloneResolver implements AutoCloseable {
                 lockHeld = true;
                 return false;
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.NO_ANSWER) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT) {
                     lockRequested = false;
                     throw e;
                 }

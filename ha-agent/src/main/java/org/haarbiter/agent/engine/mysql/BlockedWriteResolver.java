@@ -229,7 +229,7 @@ final class BlockedWriteResolver {
             try {
                 connection.run(server, "KILL " + session, deadline);
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.REFUSED) {
+                if (e.kind() != MysqlException.Kind.REJECTED) {
                     throw e;
                 }
                 LOG.debug("session {} has ended by itself", session, e);

@@ -116,7 +116,7 @@ final class CheckRunner implements AutoCloseable {
             state.timedOut = false;
             return true;
         } catch (MysqlException e) {
-            if (e.kind() == MysqlException.Kind.LOST) {
+            if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 state.closePending();
                 throw e;
             }
@@ -125,7 +125,7 @@ final class CheckRunner implements AutoCloseable {
                 state.pendingConnection = connection;
                 connection = new ReconnectingMysqlConnection(settings);
             }
-            boolean timeout = e.kind() == MysqlException.Kind.NO_ANSWER || e.code() == MysqlException.LOCK_WAIT_TIMEOUT;
+            boolean timeout = e.kind() == MysqlException.Kind.TIMEOUT || e.code() == MysqlException.LOCK_WAIT_TIMEOUT;
             if (!timeout || state.timedOut) {
                 state.failure = problemFactory.apply(subject, e);
                 // A replica that was checked before must not lose its eligibility only because it is overloaded.

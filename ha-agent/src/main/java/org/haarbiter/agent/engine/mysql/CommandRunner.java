@@ -70,7 +70,7 @@ final class CommandRunner implements AutoCloseable {
 
     /** Converts a failed statement into the failure of a command. After a lost connection it checks whether the server has exited. */
     EngineException failure(String operation, MysqlException e) {
-        if (e.kind() == MysqlException.Kind.LOST) {
+        if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
             local.exitHandler().recheck();
         }
         String remedy =

@@ -105,7 +105,7 @@ final class ConfigChecker implements AutoCloseable {
         try {
             engineChecks.checkDynamicSettings(frequentChecks);
         } catch (MysqlException e) {
-            if (e.kind() == MysqlException.Kind.LOST) {
+            if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 throw e;
             }
             // The slow checks report a rejected login.
@@ -152,7 +152,7 @@ final class ConfigChecker implements AutoCloseable {
                 }
             }
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.REFUSED || e.isTooManyConnections()) {
+            if (e.kind() != MysqlException.Kind.REJECTED || e.isTooManyConnections()) {
                 throw e;
             }
             LOG.debug("checking the server's settings", e);

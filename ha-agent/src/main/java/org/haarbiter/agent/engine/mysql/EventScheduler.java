@@ -43,7 +43,7 @@ final class EventScheduler {
             try {
                 commands.tryRun(enableSql(events, i), deadline);
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.REFUSED) {
+                if (e.kind() != MysqlException.Kind.REJECTED) {
                     throw commands.failure(OPERATION, e);
                 }
                 LOG.warn("enabling event {}.{}: {}", events.text(i, 0), events.text(i, 1), e.getMessage());

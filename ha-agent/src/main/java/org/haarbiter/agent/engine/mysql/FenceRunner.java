@@ -94,7 +94,7 @@ final class FenceRunner implements AutoCloseable {
         long start = System.nanoTime();
         MysqlException error = runFenceQuery(useFirst, server, query, deadline);
         while (error != null && gracePeriod.remainingNanos() > 0 && server.pollExit() == null) {
-            if (error.kind() != MysqlException.Kind.NO_ANSWER) {
+            if (error.kind() != MysqlException.Kind.TIMEOUT) {
                 LockSupport.parkNanos(RETRY_DELAY_NANOS);
             }
             error = runFenceQuery(
@@ -126,7 +126,7 @@ final class FenceRunner implements AutoCloseable {
             try {
                 connection.run(server, query, deadline);
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.LOST || server.pollExit() != null) {
+                if (e.kind() != MysqlException.Kind.CONNECTION_LOST || server.pollExit() != null) {
                     throw e;
                 }
                 connection.run(server, query, deadline);

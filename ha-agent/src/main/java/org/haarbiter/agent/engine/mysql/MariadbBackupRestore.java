@@ -353,7 +353,7 @@ final class MariadbBackupRestore {
                 session.run(statements, deadline);
                 break;
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.LOST || System.nanoTime() - deadline >= 0) {
+                if (e.kind() != MysqlException.Kind.CONNECTION_LOST || System.nanoTime() - deadline >= 0) {
                     throw rebuilds.commands().failure(operation, e);
                 }
                 // Whoever supervises it starts it again.

@@ -174,7 +174,7 @@ public final class MariadbEngine extends SqlEngine {
             receiver = switch (channel.text(0, "Slave_IO_Running")) {
                 case "Yes" -> ReplicaStatus.ReceiverState.RUNNING;
                 case "No" -> ReplicaStatus.ReceiverState.STOPPED;
-                default -> ReplicaStatus.ReceiverState.TRYING;
+                default -> ReplicaStatus.ReceiverState.CONNECTING;
             };
             // With both threads stopped the relay log is worth nothing: the next start drops it.
             if (applierRunning || receiver != ReplicaStatus.ReceiverState.STOPPED) {
@@ -415,7 +415,7 @@ public final class MariadbEngine extends SqlEngine {
                 if (isNotReplicaError(e)) {
                     return List.of();
                 }
-                if (e.kind() != MysqlException.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
                     throw commands.failure(operation, e);
                 }
             }
@@ -456,7 +456,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     private static boolean isNotReplicaError(MysqlException e) {
-        return e.kind() == MysqlException.Kind.REFUSED && e.code() == NOT_CONFIGURED;
+        return e.kind() == MysqlException.Kind.REJECTED && e.code() == NOT_CONFIGURED;
     }
 
     @Override
@@ -502,7 +502,7 @@ public final class MariadbEngine extends SqlEngine {
                     Math.min(deadline, System.nanoTime() + QUERY_WAIT_NANOS));
             return;
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.NO_ANSWER) {
+            if (e.kind() != MysqlException.Kind.TIMEOUT) {
                 throw commands.failure(operation, e);
             }
         }

@@ -132,7 +132,7 @@ final class MariadbRelayLogRecovery {
                     complete = true;
                 }
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.REFUSED) {
+                if (e.kind() != MysqlException.Kind.REJECTED) {
                     throw commands.failure(OPERATION, e);
                 }
                 // A log that ends in the middle of an event, for one.

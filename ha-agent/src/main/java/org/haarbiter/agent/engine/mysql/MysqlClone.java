@@ -199,10 +199,10 @@ final class MysqlClone {
                 session.await(System.nanoTime() + POLL_NANOS);
                 return;
             } catch (MysqlException e) {
-                if (e.kind() == MysqlException.Kind.LOST || e.code() == NO_SUPERVISOR) {
+                if (e.kind() == MysqlException.Kind.CONNECTION_LOST || e.code() == NO_SUPERVISOR) {
                     return;
                 }
-                if (e.kind() == MysqlException.Kind.REFUSED) {
+                if (e.kind() == MysqlException.Kind.REJECTED) {
                     throw handleFailure(String.valueOf(e.getMessage()));
                 }
             }
@@ -259,11 +259,11 @@ final class MysqlClone {
             return handleFailure(reason);
         } catch (MysqlException e) {
             return switch (e.kind()) {
-                case REFUSED -> handleFailure(reason);
-                case LOST ->
+                case REJECTED -> handleFailure(reason);
+                case CONNECTION_LOST ->
                     new EngineException(
                             operation + ": " + reason + "; and the server has ended: ask for a rebuild again");
-                case NO_ANSWER ->
+                case TIMEOUT ->
                     new EngineException(operation + ": " + reason
                             + "; and the statement doesn't end: restart the server, then ask" + " for a rebuild again");
             };

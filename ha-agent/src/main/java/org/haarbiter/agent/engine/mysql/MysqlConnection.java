@@ -60,7 +60,7 @@ final class MysqlConnection implements AutoCloseable {
     }
 
     private enum ResultState {
-        HEAD,
+        HEADER,
         COLUMNS,
         COLUMNS_END,
         ROWS
@@ -90,7 +90,7 @@ final class MysqlConnection implements AutoCloseable {
 
     private final SqlChangeLog changeLog = new SqlChangeLog();
 
-    private ResultState resultState = ResultState.HEAD;
+    private ResultState resultState = ResultState.HEADER;
     private int columnsLeft;
     private QueryResult rows = new QueryResult();
     private List<QueryResult> results = new ArrayList<>();
@@ -134,7 +134,7 @@ final class MysqlConnection implements AutoCloseable {
         return pending;
     }
 
-    /** Logs in. After NO_ANSWER it can be called again, and carries on. */
+    /** Logs in. After TIMEOUT it can be called again, and carries on. */
     void login(long deadlineNanos) throws MysqlException {
         while (stage != Stage.READY) {
             byte[] packet = readPacket(deadlineNanos);
@@ -235,7 +235,7 @@ final class MysqlConnection implements AutoCloseable {
         pending = true;
         lastQuery = null;
         secrets = PasswordRedactor.findPasswords(sql);
-        resultState = ResultState.HEAD;
+        resultState = ResultState.HEADER;
         results = new ArrayList<>();
         sequence = 0;
         write(packet);
@@ -281,7 +281,7 @@ final class MysqlConnection implements AutoCloseable {
         try {
             await(deadlineNanos);
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.REFUSED) {
+            if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw e;
             }
         }
@@ -296,7 +296,7 @@ final class MysqlConnection implements AutoCloseable {
         }
         boolean eof = header == 0xfe && packet.length < 9;
         switch (resultState) {
-            case HEAD -> {
+            case HEADER -> {
                 rows = new QueryResult();
                 if (header == 0x00) {
                     int offset = skipLength(packet, skipLength(packet, 1));
@@ -326,7 +326,7 @@ final class MysqlConnection implements AutoCloseable {
 
     private void finishResult(int status) {
         results.add(rows);
-        resultState = ResultState.HEAD;
+        resultState = ResultState.HEADER;
         if ((status & MORE_RESULTS) == 0) {
             pending = false;
         }
@@ -365,7 +365,7 @@ final class MysqlConnection implements AutoCloseable {
         return MysqlException.rejected(code, PasswordRedactor.redactMessage(code, message, secrets));
     }
 
-    /** The next whole packet; on NO_ANSWER the part received so far is kept. */
+    /** The next whole packet; on TIMEOUT the part received so far is kept. */
     private byte[] readPacket(long deadlineNanos) throws MysqlException {
         while (true) {
             if (bufferEnd - bufferStart >= 4) {

@@ -100,9 +100,9 @@ final class MysqlConnectivityCheck {
     private @Nullable ConnectivityFailure toFailure(MysqlException e) {
         String account = settings.replication().user();
         return switch (e.kind()) {
-            case NO_ANSWER -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
-            case LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
-            case REFUSED ->
+            case TIMEOUT -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
+            case CONNECTION_LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
+            case REJECTED ->
                 switch (e.code()) {
                     // Whoever is fenced says so only to an account that it knows.
                     case OFFLINE_MODE -> null;
@@ -172,7 +172,7 @@ final class MysqlConnectivityCheck {
             LOG.debug("asking {}", server, e);
             return ConnectivityFailure.unreachable(server + " doesn't answer as a server of MySQL or MariaDB does");
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.REFUSED) {
+            if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw e;
             }
             LOG.debug("asking {} what the account may do", server, e);

@@ -140,7 +140,7 @@ public final class MysqlEngine extends SqlEngine {
         if (configured) {
             receiver = switch (channel.text(0, "INPUT")) {
                 case "ON" -> ReplicaStatus.ReceiverState.RUNNING;
-                case "CONNECTING" -> ReplicaStatus.ReceiverState.TRYING;
+                case "CONNECTING" -> ReplicaStatus.ReceiverState.CONNECTING;
                 default -> ReplicaStatus.ReceiverState.STOPPED;
             };
             received = union(applied, channel.text(0, "RECEIVED_TRANSACTION_SET"));
@@ -319,7 +319,7 @@ public final class MysqlEngine extends SqlEngine {
             try {
                 return commands.tryRun(query, Math.min(readerDeadline, System.nanoTime() + QUERY_WAIT_NANOS));
             } catch (MysqlException e) {
-                if (e.kind() != MysqlException.Kind.NO_ANSWER) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT) {
                     throw e;
                 }
             }
@@ -339,14 +339,14 @@ public final class MysqlEngine extends SqlEngine {
     private void abortConnectionAttempt() throws EngineException {
         ReplicaStatus status = observer.lastReplication();
         HostPort source =
-                status == null || status.receiver() != ReplicaStatus.ReceiverState.TRYING ? null : status.source();
+                status == null || status.receiver() != ReplicaStatus.ReceiverState.CONNECTING ? null : status.source();
         if (source != null) {
             local.resetOutgoing(source.port(), local.process());
         }
     }
 
     private static boolean isNotReplicaError(MysqlException e) {
-        return e.kind() == MysqlException.Kind.REFUSED && (e.code() == NOT_CONFIGURED || e.code() == NO_SOURCE);
+        return e.kind() == MysqlException.Kind.REJECTED && (e.code() == NOT_CONFIGURED || e.code() == NO_SOURCE);
     }
 
     private void startApplier(long deadline) throws EngineException {
@@ -511,7 +511,7 @@ public final class MysqlEngine extends SqlEngine {
             commands.tryRunSlow(STOP_REPLICA, Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS));
             return;
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.NO_ANSWER) {
+            if (e.kind() != MysqlException.Kind.TIMEOUT) {
                 throw commands.failure(operation, e);
             }
         }
@@ -569,7 +569,7 @@ public final class MysqlEngine extends SqlEngine {
                 ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
         boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
-        if (status.receiver() == ReplicaStatus.ReceiverState.TRYING && !(configured && semiSyncSql.isEmpty())) {
+        if (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING && !(configured && semiSyncSql.isEmpty())) {
             // A request of its own: in a longer one, the reset could hit the connection to the new source.
             try {
                 stopReceiver(STOP_RECEIVER, deadline);
@@ -722,7 +722,7 @@ public final class MysqlEngine extends SqlEngine {
             } catch (MysqlException e) {
                 boolean needsFullStop =
                         e.code() == STOP_APPLIER_FIRST || e.code() == STOP_REPLICA_FIRST || isNotReplicaError(e);
-                if (e.kind() != MysqlException.Kind.REFUSED || !needsFullStop) {
+                if (e.kind() != MysqlException.Kind.REJECTED || !needsFullStop) {
                     throw commands.failure(operation, e);
                 }
                 LOG.warn("{}: {}: stopping the applier as well", operation, e.getMessage());

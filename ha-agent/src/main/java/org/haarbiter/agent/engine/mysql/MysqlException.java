@@ -25,11 +25,11 @@ final class MysqlException extends Exception {
     /** The three kinds of failure, each of which means something else about the server. */
     enum Kind {
         /** The server answered with an error. */
-        REFUSED,
+        REJECTED,
         /** No answer yet; the statement is still outstanding and its answer can be awaited again. */
-        NO_ANSWER,
+        TIMEOUT,
         /** The connection has ended. */
-        LOST
+        CONNECTION_LOST
     }
 
     private final Kind kind;
@@ -42,24 +42,24 @@ final class MysqlException extends Exception {
     }
 
     static MysqlException rejected(int code, String message) {
-        return new MysqlException(Kind.REFUSED, code, "error " + code + ": " + message);
+        return new MysqlException(Kind.REJECTED, code, "error " + code + ": " + message);
     }
 
     /** A problem for a server that answers, but hasn't proved to be the right one. */
     static MysqlException untrusted(String reason) {
-        return new MysqlException(Kind.REFUSED, 0, reason);
+        return new MysqlException(Kind.REJECTED, 0, reason);
     }
 
     static MysqlException timeout() {
-        return new MysqlException(Kind.NO_ANSWER, 0, "no answer in time");
+        return new MysqlException(Kind.TIMEOUT, 0, "no answer in time");
     }
 
     static MysqlException timeout(String reason) {
-        return new MysqlException(Kind.NO_ANSWER, 0, "no answer in time: " + reason);
+        return new MysqlException(Kind.TIMEOUT, 0, "no answer in time: " + reason);
     }
 
     static MysqlException connectionLost(String message) {
-        return new MysqlException(Kind.LOST, 0, message);
+        return new MysqlException(Kind.CONNECTION_LOST, 0, message);
     }
 
     Kind kind() {

@@ -48,7 +48,7 @@ final class ReaderEvictor {
             return commands.tryRun(
                     query, Math.min(deadline, System.nanoTime() + ApplierStallDetector.STALL_TIMEOUT_NANOS));
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.NO_ANSWER || System.nanoTime() - deadline >= 0) {
+            if (e.kind() != MysqlException.Kind.TIMEOUT || System.nanoTime() - deadline >= 0) {
                 throw e;
             }
         }

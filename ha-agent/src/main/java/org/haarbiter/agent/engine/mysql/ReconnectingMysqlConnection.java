@@ -58,7 +58,7 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
             try {
                 return task.apply(current);
             } catch (MysqlException e) {
-                if (e.kind() == MysqlException.Kind.LOST) {
+                if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                     disconnect();
                 }
                 throw e;

@@ -82,7 +82,7 @@ final class ReplicaConnectionReader {
                     : ofMysqlThreads(connection.run(server, MYSQL_SQL, deadline).get(0), clients);
             lastError = null;
         } catch (MysqlException e) {
-            if (e.kind() != MysqlException.Kind.REFUSED) {
+            if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw e;
             }
             lastError = e;

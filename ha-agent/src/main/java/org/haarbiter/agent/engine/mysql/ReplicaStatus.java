@@ -61,7 +61,7 @@ record ReplicaStatus(
     /** The state of the receiving thread. */
     enum ReceiverState {
         STOPPED,
-        TRYING,
+        CONNECTING,
         RUNNING
     }
 
@@ -69,7 +69,7 @@ record ReplicaStatus(
     ReplicaStatus asConnecting() {
         return new ReplicaStatus(
                 source,
-                ReceiverState.TRYING,
+                ReceiverState.CONNECTING,
                 receiverErrno,
                 receiverError,
                 applierRunning,

@@ -183,7 +183,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         Observation previous = local.monitor().last();
         Observation observation = local.monitor().observe(System.nanoTime() + timeout.toNanos());
         housekeeper.setResponsive(
-                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REFUSING);
+                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING);
         rebuilds.detectLogReset(previous, observation);
         return rebuilds.withRebuildProblem(observation);
     }
@@ -242,7 +242,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                             deadline),
                     2);
         } catch (MysqlException e) {
-            if (e.kind() == MysqlException.Kind.NO_ANSWER) {
+            if (e.kind() == MysqlException.Kind.TIMEOUT) {
                 fences.queryOrNull(
                         "ending what holds it up",
                         server,
@@ -261,7 +261,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             }
             throw new EngineException(
                     operation + ": " + e.getMessage()
-                            + (e.code() == MysqlException.LOCK_WAIT_TIMEOUT || e.kind() == MysqlException.Kind.NO_ANSWER
+                            + (e.code() == MysqlException.LOCK_WAIT_TIMEOUT || e.kind() == MysqlException.Kind.TIMEOUT
                                     ? ": a long statement, LOCK TABLES, or commits that wait for acknowledgement hold it"
                                             + " up; writes are open again"
                                     : ""),

@@ -132,7 +132,7 @@ final class SqlHousekeeper {
                     }
                 } catch (MysqlException e) {
                     LOG.debug("keeping sessions open", e);
-                    if (e.kind() == MysqlException.Kind.LOST) {
+                    if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                         local.exitHandler().recheck();
                     }
                 }
@@ -150,7 +150,7 @@ final class SqlHousekeeper {
                 unmanagedChannels.probe(server, local.isAdopted(), deadline);
             }
         } catch (MysqlException e) {
-            if (e.kind() == MysqlException.Kind.LOST) {
+            if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 throw e;
             }
             // Mostly commits wait, or a privilege is missing. The checks that follow report that, and must still run.

@@ -121,7 +121,7 @@ final class SqlObserver implements AutoCloseable {
                 stallResolver.onReadOnly();
             }
         } catch (MysqlException e) {
-            if (e.kind() == MysqlException.Kind.LOST) {
+            if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 local.exitHandler().recheck();
             }
             status = lastStatus;
@@ -170,7 +170,7 @@ final class SqlObserver implements AutoCloseable {
             state = failure.state();
             detail = failure.detail();
         } else if (limitMessage != null) {
-            state = ServerState.REFUSING;
+            state = ServerState.REJECTING;
             detail = limitMessage;
         }
         long nowNanos = System.nanoTime();

@@ -197,7 +197,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private ProbeException greetingFailure(MysqlException e) {
         ServerProcess current = monitor.server();
         return starting
-                        && e.kind() == MysqlException.Kind.NO_ANSWER
+                        && e.kind() == MysqlException.Kind.TIMEOUT
                         && current != null
                         && current.isIndirect()
                         && current.pollExit() == null
@@ -218,11 +218,11 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
             }
         } catch (MysqlException e) {
             starting &= connection.serverVersion().isEmpty();
-            if (e.kind() != MysqlException.Kind.REFUSED) {
+            if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw greetingFailure(e);
             }
             throw e.isTooManyConnections()
-                    ? ProbeException.loginRejected(ServerState.REFUSING, e.connectionLimitMessage())
+                    ? ProbeException.loginRejected(ServerState.REJECTING, e.connectionLimitMessage())
                     : ProbeException.loginRejected(
                             ServerState.UNKNOWN,
                             "the agent can't log in as " + settings.agent().user() + " (" + e.getMessage()
@@ -254,7 +254,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     private ProbeException toProbeException(MysqlException e) {
-        return e.kind() == MysqlException.Kind.NO_ANSWER
+        return e.kind() == MysqlException.Kind.TIMEOUT
                 ? ProbeException.timeout(String.valueOf(e.getMessage()))
                 : ProbeException.connectionLost("the agent's session ended: " + e.getMessage());
     }

@@ -8,12 +8,12 @@ public final class ProbeException extends Exception {
     private static final long serialVersionUID = 1L;
 
     enum Kind {
-        ABSENT,
+        NOT_LISTENING,
         UNREACHABLE,
-        LOST,
-        SILENT,
-        LOGIN_REFUSED,
-        REFUSED
+        CONNECTION_LOST,
+        TIMEOUT,
+        LOGIN_REJECTED,
+        REJECTED
     }
 
     private final Kind kind;
@@ -27,7 +27,7 @@ public final class ProbeException extends Exception {
 
     /** Nobody listens: the server starts, shuts down, or has ended. */
     public static ProbeException notListening(String message) {
-        return new ProbeException(Kind.ABSENT, null, message);
+        return new ProbeException(Kind.NOT_LISTENING, null, message);
     }
 
     /** Somebody listens, and no connection comes about. A server whose process exists counts as hung. */
@@ -37,12 +37,12 @@ public final class ProbeException extends Exception {
 
     /** The connection has ended. That says nothing of a server whose process exists. */
     public static ProbeException connectionLost(String message) {
-        return new ProbeException(Kind.LOST, null, message);
+        return new ProbeException(Kind.CONNECTION_LOST, null, message);
     }
 
     /** No answer has come yet. The question stays outstanding. */
     public static ProbeException timeout(String message) {
-        return new ProbeException(Kind.SILENT, null, message);
+        return new ProbeException(Kind.TIMEOUT, null, message);
     }
 
     /**
@@ -51,7 +51,7 @@ public final class ProbeException extends Exception {
      * @param state what that says of the server
      */
     public static ProbeException loginRejected(ServerState state, String message) {
-        return new ProbeException(Kind.LOGIN_REFUSED, state, message);
+        return new ProbeException(Kind.LOGIN_REJECTED, state, message);
     }
 
     /**
@@ -60,7 +60,7 @@ public final class ProbeException extends Exception {
      * @param state what that says of the server; null for nothing, so that the last state stands
      */
     public static ProbeException rejected(@Nullable ServerState state, String message) {
-        return new ProbeException(Kind.REFUSED, state, message);
+        return new ProbeException(Kind.REJECTED, state, message);
     }
 
     Kind kind() {

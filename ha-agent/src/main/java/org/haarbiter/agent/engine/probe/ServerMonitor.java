@@ -22,7 +22,7 @@ public final class ServerMonitor<S> {
     private enum Stage {
         IDLE,
         CONNECTING,
-        ASKED
+        AWAITING_RESPONSE
     }
 
     private final HostPort address;
@@ -96,7 +96,7 @@ public final class ServerMonitor<S> {
     }
 
     private Observation runProbe(long deadlineNanos) throws ProbeException {
-        long lateNanos = stage == Stage.ASKED ? nanoClock.getAsLong() - pendingSinceNanos : 0;
+        long lateNanos = stage == Stage.AWAITING_RESPONSE ? nanoClock.getAsLong() - pendingSinceNanos : 0;
         if (stage == Stage.IDLE) {
             stage = Stage.CONNECTING;
             pendingSinceNanos = nanoClock.getAsLong();
@@ -119,25 +119,25 @@ public final class ServerMonitor<S> {
             hasResponded = true;
             return lateNanos == 0 ? observation : observation.withAge(lateNanos);
         } catch (ProbeException e) {
-            stage = Stage.ASKED;
+            stage = Stage.AWAITING_RESPONSE;
             throw e;
         }
     }
 
     private Observation handleFailure(ProbeException e) {
         return switch (e.kind()) {
-            case SILENT -> handleNoResponse(e);
-            case ABSENT, UNREACHABLE, LOST -> {
+            case TIMEOUT -> handleNoResponse(e);
+            case NOT_LISTENING, UNREACHABLE, CONNECTION_LOST -> {
                 disconnect();
                 yield handleNoResponse(e);
             }
-            case LOGIN_REFUSED -> {
+            case LOGIN_REJECTED -> {
                 disconnect();
                 loginFailure = e;
                 nextLoginNanos = nanoClock.getAsLong() + LOGIN_RETRY_NANOS;
                 yield lastInState(e.state(), e.message());
             }
-            case REFUSED -> {
+            case REJECTED -> {
                 stage = Stage.IDLE;
                 yield lastInState(e.state(), e.message());
             }
@@ -156,15 +156,15 @@ public final class ServerMonitor<S> {
             return lastInState(ServerState.DEAD, "server process " + process.pid() + " ended: " + exitReason);
         }
         return switch (e.kind()) {
-            case ABSENT ->
+            case NOT_LISTENING ->
                 hasResponded
                         ? lastInState(
-                                ServerState.REFUSING,
+                                ServerState.REJECTING,
                                 "it has stopped listening (" + e.message() + "): it is shutting down")
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " doesn't listen yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
-            case SILENT -> handleTimeout(process);
-            case LOST, LOGIN_REFUSED, REFUSED -> lastInState(null, e.message());
+            case TIMEOUT -> handleTimeout(process);
+            case CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
         };
     }
 
@@ -275,7 +275,7 @@ public final class ServerMonitor<S> {
     public @Nullable Observation lastRunning(String instance) {
         Observation previous = last;
         return previous != null
-                        && (previous.state() == ServerState.RUNNING || previous.state() == ServerState.REFUSING)
+                        && (previous.state() == ServerState.RUNNING || previous.state() == ServerState.REJECTING)
                         && previous.instance().equals(instance)
                 ? previous
                 : null;

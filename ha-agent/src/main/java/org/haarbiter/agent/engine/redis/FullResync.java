@@ -202,7 +202,7 @@ final class FullResync {
                         .run(server, System.nanoTime() + RESPONSE_TIMEOUT_NANOS, ServerInfo.COMMAND)
                         .get(0)));
             } catch (RedisException e) {
-                if (e.kind() != RedisException.Kind.NO_ANSWER) {
+                if (e.kind() != RedisException.Kind.NO_RESPONSE) {
                     throw toEngineException(operation, server, e);
                 }
             }

@@ -56,7 +56,7 @@ final class ReconnectingRedisConnection implements AutoCloseable {
                 return attempt(server, deadlineNanos, callback);
             } catch (RedisException e) {
                 if (!wasOpen
-                        || e.kind() != RedisException.Kind.LOST
+                        || e.kind() != RedisException.Kind.CONNECTION_LOST
                         || server.process().pollExit() != null) {
                     throw e;
                 }
@@ -72,7 +72,7 @@ final class ReconnectingRedisConnection implements AutoCloseable {
         try {
             return callback.call(active);
         } catch (RedisException e) {
-            if (e.kind() == RedisException.Kind.LOST) {
+            if (e.kind() == RedisException.Kind.CONNECTION_LOST) {
                 disconnect();
             }
             throw e;

@@ -89,7 +89,7 @@ final class RedisConnection implements AutoCloseable {
     /**
      * Logs in, or resumes a login that was given up earlier.
      *
-     * @throws RedisException REFUSED if the server rejects the account: the connection would go on as the default user, so it is of no use
+     * @throws RedisException REJECTED if the server rejects the account: the connection would go on as the default user, so it is of no use
      */
     void login(long deadlineNanos) throws RedisException {
         if (!hasOutstanding()) {
@@ -101,7 +101,7 @@ final class RedisConnection implements AutoCloseable {
             replies = await(deadlineNanos);
         } catch (RedisException e) {
             // A server at maxclients sends one error and closes the connection. That error is the cause.
-            if (e.kind() == RedisException.Kind.LOST && !responses.isEmpty()) {
+            if (e.kind() == RedisException.Kind.CONNECTION_LOST && !responses.isEmpty()) {
                 check(responses.get(0));
             }
             throw e;

@@ -71,9 +71,9 @@ final class RedisConnectivityCheck {
             return ConnectivityFailure.unreachable(ConnectFailure.message(server, e, "bind and port"));
         } catch (RedisException e) {
             return switch (e.kind()) {
-                case NO_ANSWER -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
-                case LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
-                case REFUSED -> e.tooManyClients() || TRANSIENT_ERRORS.contains(e.code()) ? null : toFailure(e);
+                case NO_RESPONSE -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
+                case CONNECTION_LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
+                case REJECTED -> e.tooManyClients() || TRANSIENT_ERRORS.contains(e.code()) ? null : toFailure(e);
             };
         }
     }

@@ -128,7 +128,7 @@ public final class RedisEngine implements Engine {
     public Observation observe(Duration timeout) {
         Observation observation = probe.monitor().observe(deadline(timeout));
         housekeeper.setResponding(
-                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REFUSING);
+                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING);
         connections.changeLog().writeDue();
         return withRebuildState(observation);
     }

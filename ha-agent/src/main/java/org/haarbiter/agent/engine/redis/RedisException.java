@@ -11,11 +11,11 @@ final class RedisException extends Exception {
 
     enum Kind {
         /** The server has answered with an error. */
-        REFUSED,
+        REJECTED,
         /** The time is over; the answer may still come. */
-        NO_ANSWER,
+        NO_RESPONSE,
         /** The connection is gone; whether the command was carried out isn't known. */
-        LOST
+        CONNECTION_LOST
     }
 
     private RedisException(Kind kind, String code, String message) {
@@ -26,15 +26,15 @@ final class RedisException extends Exception {
 
     static RedisException rejected(JedisDataException error) {
         String message = String.valueOf(error.getMessage());
-        return new RedisException(Kind.REFUSED, message.split(" ", 2)[0], message);
+        return new RedisException(Kind.REJECTED, message.split(" ", 2)[0], message);
     }
 
     static RedisException noResponse(String message) {
-        return new RedisException(Kind.NO_ANSWER, "", message);
+        return new RedisException(Kind.NO_RESPONSE, "", message);
     }
 
     static RedisException lost(String reason) {
-        return new RedisException(Kind.LOST, "", reason);
+        return new RedisException(Kind.CONNECTION_LOST, "", reason);
     }
 
     Kind kind() {
@@ -52,6 +52,6 @@ final class RedisException extends Exception {
 
     /** True if the server has refused a new connection because it is full; it then closes the connection. */
     boolean tooManyClients() {
-        return kind == Kind.REFUSED && String.valueOf(getMessage()).contains("max number of clients");
+        return kind == Kind.REJECTED && String.valueOf(getMessage()).contains("max number of clients");
     }
 }

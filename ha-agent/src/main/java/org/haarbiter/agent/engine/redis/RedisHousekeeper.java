@@ -274,7 +274,7 @@ final class RedisHousekeeper implements AutoCloseable {
         }
         DiskCanary.DiskFailure failure = activeCanary.failure();
         // A replica goes on in memory, and the source's writes don't wait for its disk.
-        return failure != null && !info.primary() && failure.state() == ServerState.REFUSING ? null : failure;
+        return failure != null && !info.primary() && failure.state() == ServerState.REJECTING ? null : failure;
     }
 
     private void run() {

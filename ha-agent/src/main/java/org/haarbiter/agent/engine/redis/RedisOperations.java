@@ -103,7 +103,7 @@ final class RedisOperations {
     }
 
     private EngineException toEngineException(String operation, RedisException e) {
-        if (e.kind() == RedisException.Kind.LOST) {
+        if (e.kind() == RedisException.Kind.CONNECTION_LOST) {
             exitHandler.recheck();
         }
         String remedy = e.hasCode("NOPERM")
@@ -172,7 +172,7 @@ final class RedisOperations {
                     return;
                 }
                 reason = String.valueOf(e.getMessage());
-                if (e.kind() != RedisException.Kind.NO_ANSWER) {
+                if (e.kind() != RedisException.Kind.NO_RESPONSE) {
                     LockSupport.parkNanos(FENCE_RETRY_NANOS);
                 }
             }
@@ -189,7 +189,7 @@ final class RedisOperations {
         try {
             return stopWrites(target, System.nanoTime() + FENCE_TIMEOUT_NANOS, gracePeriod);
         } catch (RedisException e) {
-            if (e.kind() != RedisException.Kind.NO_ANSWER || !writability.isFenced()) {
+            if (e.kind() != RedisException.Kind.NO_RESPONSE || !writability.isFenced()) {
                 throw e;
             }
             return stopWrites(target, System.nanoTime() + READ_ONLY_TIMEOUT_NANOS, gracePeriod);
@@ -375,7 +375,7 @@ final class RedisOperations {
         } catch (RedisException e) {
             throw toEngineException(
                     operation,
-                    e.kind() == RedisException.Kind.NO_ANSWER || e.hasCode("BUSY")
+                    e.kind() == RedisException.Kind.NO_RESPONSE || e.hasCode("BUSY")
                             ? RedisException.noResponse(e.getMessage()
                                     + ": a script or another long command holds it up; writes are open again")
                             : e);
@@ -431,7 +431,7 @@ final class RedisOperations {
                             : conn.run(deadline, List.of(configCommand, UNPAUSE))));
         } catch (RedisException e) {
             if (sent
-                    && e.kind() == RedisException.Kind.NO_ANSWER
+                    && e.kind() == RedisException.Kind.NO_RESPONSE
                     && snapshot.server().process().pollExit() == null) {
                 exitHandler.kill(
                         snapshot.server().process(),

@@ -170,7 +170,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
 
     private static ProbeException atConnectionLimit(String error) {
         return ProbeException.loginRejected(
-                ServerState.REFUSING,
+                ServerState.REJECTING,
                 "it turns new connections away, the agent's too (" + error + "): raise maxclients");
     }
 
@@ -178,7 +178,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         try {
             connection.login(deadlineNanos);
         } catch (RedisException e) {
-            if (e.kind() != RedisException.Kind.REFUSED) {
+            if (e.kind() != RedisException.Kind.REJECTED) {
                 throw toProbeException(e);
             }
             throw e.tooManyClients()
@@ -403,7 +403,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             state = disk.state();
             detail = disk.detail();
         } else if (rejection != null) {
-            state = ServerState.REFUSING;
+            state = ServerState.REJECTING;
             detail = rejection;
         }
         String position = info.position();
@@ -496,15 +496,15 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private ProbeException toProbeException(RedisException e) {
         String message = String.valueOf(e.getMessage());
         return switch (e.kind()) {
-            case LOST -> ProbeException.connectionLost("the agent's connection ended: " + message);
-            case NO_ANSWER -> {
+            case CONNECTION_LOST -> ProbeException.connectionLost("the agent's connection ended: " + message);
+            case NO_RESPONSE -> {
                 attachUnresponsiveProcess();
                 yield ProbeException.timeout(message);
             }
-            case REFUSED ->
+            case REJECTED ->
                 e.hasCode("BUSY")
                         ? ProbeException.rejected(
-                                ServerState.REFUSING,
+                                ServerState.REJECTING,
                                 "it is busy with a script and refuses everything else (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,

@@ -185,7 +185,7 @@ class MysqlConnectivityCheckTest {
                         System.nanoTime() + TimeUnit.SECONDS.toNanos(1))) {
             assertThatExceptionOfType(MysqlException.class)
                     .isThrownBy(() -> connection.login(new Credentials("repl", PASSWORD)))
-                    .matches(e -> e.kind() == MysqlException.Kind.NO_ANSWER);
+                    .matches(e -> e.kind() == MysqlException.Kind.TIMEOUT);
         }
     }
 

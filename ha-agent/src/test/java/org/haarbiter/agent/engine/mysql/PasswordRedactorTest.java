@@ -90,14 +90,14 @@ class PasswordRedactorTest {
     @Test
     void timeoutDoesNotLeakPassword() throws Exception {
         session.send(STATEMENT);
-        assertThat(awaitRedactedError(System.nanoTime()).kind()).isEqualTo(MysqlException.Kind.NO_ANSWER);
+        assertThat(awaitRedactedError(System.nanoTime()).kind()).isEqualTo(MysqlException.Kind.TIMEOUT);
     }
 
     @Test
     void connectionLossDoesNotLeakPassword() throws Exception {
         session.send(STATEMENT);
         server.close();
-        assertThat(awaitRedactedError(deadline()).kind()).isEqualTo(MysqlException.Kind.LOST);
+        assertThat(awaitRedactedError(deadline()).kind()).isEqualTo(MysqlException.Kind.CONNECTION_LOST);
     }
 
     @Test

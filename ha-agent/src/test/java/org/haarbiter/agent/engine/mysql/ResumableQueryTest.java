@@ -65,7 +65,7 @@ class ResumableQueryTest {
     private void assertTimesOut(ResumableQuery resumable) {
         assertThatExceptionOfType(MysqlException.class)
                 .isThrownBy(() -> session.run(resumable, System.nanoTime()))
-                .matches(e -> e.kind() == MysqlException.Kind.NO_ANSWER);
+                .matches(e -> e.kind() == MysqlException.Kind.TIMEOUT);
     }
 
     /** Delivers the queued packets, and times out at once when there are none. */

@@ -137,7 +137,7 @@ class ServerMonitorTest {
         server.probe(ProbeException.notListening("no port"));
         assertThat(server.monitor.lastRunning("run 1"))
                 .extracting(Observation::state)
-                .isEqualTo(ServerState.REFUSING);
+                .isEqualTo(ServerState.REJECTING);
         server.probe(ProbeException.unreachable("no route"));
         assertThat(server.monitor.lastRunning("run 1")).isNull();
     }

@@ -51,7 +51,7 @@ public final class CommandTable {
                     .checking(command -> CommandArguments.checkSite(command.site(), command.group())),
             evacuation(AdminCommand.Evacuate.class, Evacuation.Action.EVACUATE),
             evacuation(AdminCommand.StopEvacuation.class, Evacuation.Action.STOP),
-            evacuation(AdminCommand.Failback.class, Evacuation.Action.RETURN),
+            evacuation(AdminCommand.Failback.class, Evacuation.Action.FAILBACK),
             evacuation(AdminCommand.EndEvacuation.class, Evacuation.Action.END),
             onGroup(AdminCommand.SetPolicy.class, CommandValidator::changePolicy)
                     .checking(command -> CommandArguments.policyModes(command.policy())),

@@ -120,10 +120,10 @@ final class EndpointCommands {
             case DRAIN -> CheckedEndpoint.OverrideMode.DRAINED;
             case FREEZE ->
                 existing.state().served()
-                        ? CheckedEndpoint.OverrideMode.HELD_IN
-                        : CheckedEndpoint.OverrideMode.HELD_OUT;
-            case FORCE_UP -> CheckedEndpoint.OverrideMode.HELD_IN;
-            case FORCE_DOWN -> CheckedEndpoint.OverrideMode.HELD_OUT;
+                        ? CheckedEndpoint.OverrideMode.FORCED_UP
+                        : CheckedEndpoint.OverrideMode.FORCED_DOWN;
+            case FORCE_UP -> CheckedEndpoint.OverrideMode.FORCED_UP;
+            case FORCE_DOWN -> CheckedEndpoint.OverrideMode.FORCED_DOWN;
             case UNDRAIN, CLEAR -> null;
         };
     }

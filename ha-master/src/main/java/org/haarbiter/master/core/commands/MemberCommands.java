@@ -61,8 +61,8 @@ final class MemberCommands {
             }
         }
         String floor = group.floor();
-        int otherReplicas = group.replicas().size() - (member.status() == MembershipStatus.FOLLOWING ? 1 : 0);
-        if (member.status() == MembershipStatus.FOLLOWING && group.isLosslessByAcks()) {
+        int otherReplicas = group.replicas().size() - (member.status() == MembershipStatus.IN_SYNC ? 1 : 0);
+        if (member.status() == MembershipStatus.IN_SYNC && group.isLosslessByAcks()) {
             ReceivedReport primary = snapshot.reportOf(group.primary());
             if (primary == null
                     || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
@@ -116,7 +116,7 @@ final class MemberCommands {
         }
         ReceivedReport lastReport = snapshot.reportOf(name);
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        if (member.status() == MembershipStatus.FOLLOWING
+        if (member.status() == MembershipStatus.IN_SYNC
                 && lastReport != null
                 && lastReport.report().receiving()
                 && primary != null
@@ -130,7 +130,7 @@ final class MemberCommands {
                                     + " --on-no-sync-replica degrade --reason ...)"
                             : ")"));
         }
-        if (member.status() == MembershipStatus.FOLLOWING
+        if (member.status() == MembershipStatus.IN_SYNC
                 && lastReport != null
                 && lastReport.report().receiving()
                 && group.isLosslessByAcks()
@@ -242,11 +242,11 @@ final class MemberCommands {
             return CommandOutcome.rejected(command.member() + " is the primary of group '" + group.name()
                     + "' (first: hactl switchover " + group.name() + " --reason ...)");
         }
-        if (member.status() == MembershipStatus.FOLLOWING) {
+        if (member.status() == MembershipStatus.IN_SYNC) {
             return CommandOutcome.rejected(command.member()
                     + (group.isOutOfService(command.member())
                             ? " still counts as one that acknowledges: ask again once the others are known to hold what it has"
-                                    + " (hactl why " + group.name() + ", rule MEMBER_AWAY)"
+                                    + " (hactl why " + group.name() + ", rule MEMBER_OUT_OF_SYNC)"
                             : " counts as one that acknowledges, and its copy is lost while it is rebuilt: hactl fence "
                                     + group.name() + " " + command.member()
                                     + " first, then rebuild it with --no-wait, and unfence it"));
@@ -299,7 +299,7 @@ final class MemberCommands {
         Group group = snapshot.adopted();
         return lastReport == null || lastReport.report().positionKind() != group.positionKind()
                 ? null
-                : Member.of(lastReport.report(), MembershipStatus.AWAY);
+                : Member.of(lastReport.report(), MembershipStatus.OUT_OF_SYNC);
     }
 
     /** Describes the transactions that only this member holds, and whether a client may have seen them acknowledged. */
@@ -311,13 +311,13 @@ final class MemberCommands {
                 primary == null ? lastReport.received() : lastReport.received().minus(primary.received());
         if (lastReport.report().rebuilding()) {
             evidence.put(
-                    "surplus_acknowledged",
+                    "errant_acknowledged",
                     "unknown: its position does not identify its data after a log reset or an interrupted rebuild");
         } else if (!errant.isEmpty()) {
-            evidence.put("surplus", errant.abbreviated());
-            evidence.put("surplus_transactions", Long.toString(errant.transactions()));
+            evidence.put("errant_transactions", errant.abbreviated());
+            evidence.put("errant_transaction_count", Long.toString(errant.transactions()));
             evidence.put(
-                    "surplus_acknowledged",
+                    "errant_acknowledged",
                     group.durability() == Durability.LOSSLESS
                             ? "no, unless a person accepted a loss: every switch of a lossless group keeps what was acknowledged"
                             : "some may have been: the group isn't lossless");

@@ -85,7 +85,7 @@ public final class SiteCommands {
 
     private static @Nullable String problem(
             String site, Evacuation.Action action, int parallelism, @Nullable Evacuation current) {
-        boolean starts = action == Evacuation.Action.EVACUATE || action == Evacuation.Action.RETURN;
+        boolean starts = action == Evacuation.Action.EVACUATE || action == Evacuation.Action.FAILBACK;
         if (starts && (parallelism < 1 || parallelism > Evacuation.MAX_PARALLEL)) {
             return "parallel: " + parallelism + " (must be 1 to " + Evacuation.MAX_PARALLEL + " groups)";
         }
@@ -96,7 +96,7 @@ public final class SiteCommands {
             return "site " + site + " isn't evacuated";
         }
         boolean stopped =
-                current.stage() == Evacuation.Stage.STOPPED || current.stage() == Evacuation.Stage.RETURN_STOPPED;
+                current.stage() == Evacuation.Stage.STOPPED || current.stage() == Evacuation.Stage.FAILBACK_STOPPED;
         return action == Evacuation.Action.STOP && stopped
                 ? "no group is moved because of site " + site + " already"
                 : null;
@@ -113,7 +113,7 @@ public final class SiteCommands {
                                 ? "; still nobody there becomes a primary while there is another (hactl return " + site
                                         + " --reason ... ends that)"
                                 : "");
-            case RETURN ->
+            case FAILBACK ->
                 movedCount == 0
                         ? "site " + site + " is evacuated no more; no group has to come back"
                         : "site " + site + " is evacuated no more; " + movedCount + " group(s) come back";

@@ -132,7 +132,7 @@ final class SwitchCommands {
             if (blocker != null) {
                 return CommandOutcome.rejected(blocker);
             }
-            if (member.status() == MembershipStatus.AWAY && !command.acceptDataLoss()) {
+            if (member.status() == MembershipStatus.OUT_OF_SYNC && !command.acceptDataLoss()) {
                 return rejectOutOfSync(target);
             }
         }
@@ -183,18 +183,18 @@ final class SwitchCommands {
         // Whether the one that wrote last holds everything is proved once it is cut off.
         boolean lastWriter = switching
                 && command.member().equals(group.history().writerHistory().lastWritable());
-        if (member.status() == MembershipStatus.AWAY && !command.acceptDataLoss() && !lastWriter) {
+        if (member.status() == MembershipStatus.OUT_OF_SYNC && !command.acceptDataLoss() && !lastWriter) {
             return rejectOutOfSync(command.member());
         }
         String ineligibleReason =
-                member.status() == MembershipStatus.AWAY ? null : EligibilityCheck.promotionBlocker(snapshot, member);
+                member.status() == MembershipStatus.OUT_OF_SYNC ? null : EligibilityCheck.promotionBlocker(snapshot, member);
         if (ineligibleReason != null && !command.acceptDataLoss()) {
             return CommandOutcome.rejected(command.member() + " would do no good as the primary: " + ineligibleReason
                     + " (--accept-data-loss overrides)");
         }
         boolean switchover =
                 !switching && SwitchoverInitiator.isPrimaryHealthy(snapshot, group) && !command.acceptDataLoss();
-        if (switchover && member.status() == MembershipStatus.AWAY) {
+        if (switchover && member.status() == MembershipStatus.OUT_OF_SYNC) {
             return CommandOutcome.rejected(command.member() + " doesn't follow the primary");
         }
         return switchover
@@ -367,9 +367,9 @@ final class SwitchCommands {
             if (name.equals(group.primary())) {
                 continue;
             }
-            if (member.status() == MembershipStatus.AWAY
+            if (member.status() == MembershipStatus.OUT_OF_SYNC
                     || group.maintenance().downtimes().containsKey(name)) {
-                return name + (member.status() == MembershipStatus.AWAY ? " is away" : " is under maintenance");
+                return name + (member.status() == MembershipStatus.OUT_OF_SYNC ? " is away" : " is under maintenance");
             }
             if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, name) || !lastReport.isReplicating()) {
                 return name + " isn't known to replicate";

@@ -482,7 +482,7 @@ public record GroupSnapshot(
     /** The evidence for the switch log, one line for each member. */
     public SortedMap<String, String> evidence() {
         TreeMap<String, String> evidence = new TreeMap<>();
-        reports.forEach((member, lastReport) -> evidence.put("saw_" + member, describe(member, lastReport)));
+        reports.forEach((member, lastReport) -> evidence.put("reported_" + member, describe(member, lastReport)));
         return evidence;
     }
 

@@ -114,7 +114,7 @@ public final class NodeReportAggregator {
     public boolean isActive(long sinceNanos) {
         return nodes.values().stream()
                 .anyMatch(nodeState -> nodeState.arrivedNanos() >= sinceNanos
-                        && (nodeState.state() == ServerState.RUNNING || nodeState.state() == ServerState.REFUSING));
+                        && (nodeState.state() == ServerState.RUNNING || nodeState.state() == ServerState.REJECTING));
     }
 
     /**

@@ -288,7 +288,7 @@ public final class AdoptionRule {
                                     m.address(),
                                     m.serverId(),
                                     m.electable(),
-                                    MembershipStatus.AWAY,
+                                    MembershipStatus.OUT_OF_SYNC,
                                     null)));
         }
         for (ReceivedReport lastReport : snapshot.reports().values()) {
@@ -302,7 +302,7 @@ public final class AdoptionRule {
                     && (primaryReport.received().covers(lastReport.received())
                             || (primary.writable() && !acceptDataLoss));
             boolean inSync = report.member().equals(primary.member()) || replicates;
-            MembershipStatus status = inSync ? MembershipStatus.FOLLOWING : MembershipStatus.AWAY;
+            MembershipStatus status = inSync ? MembershipStatus.IN_SYNC : MembershipStatus.OUT_OF_SYNC;
             members.put(report.member(), Member.of(report, status));
         }
         Group group = new Group(

@@ -50,7 +50,7 @@ public final class CandidateSelector {
         return eligible.isEmpty() ? null : CandidateRanking.best(snapshot, eligible);
     }
 
-    /** {@link Rule#CHOOSE_SEALED}. */
+    /** {@link Rule#SELECT_FAILOVER_CANDIDATE}. */
     static Verdict check(GroupSnapshot snapshot) {
         return snapshot.adopted().phase() instanceof Phase.Sealing sealing
                 ? awaitSeals(snapshot, sealing)

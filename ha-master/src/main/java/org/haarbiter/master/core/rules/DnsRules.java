@@ -14,7 +14,7 @@ import org.haarbiter.master.core.state.TrafficClass;
 final class DnsRules {
     private DnsRules() {}
 
-    /** {@link Rule#NAMES_PUBLISHED}. */
+    /** {@link Rule#DNS_PUBLISHED}. */
     static Verdict checkPublished(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (snapshot.timestamps().dnsEpoch() != group.epoch() || group.dns().publishedEpoch() >= group.epoch()) {
@@ -24,18 +24,18 @@ final class DnsRules {
                             : "DNS still shows epoch " + group.dns().publishedEpoch());
         }
         TreeMap<String, String> durations = new TreeMap<>();
-        durations.put("names_micros", Long.toString(snapshot.timestamps().dnsMicros()));
+        durations.put("dns_micros", Long.toString(snapshot.timestamps().dnsMicros()));
         return new Fire(
                 new DnsPublished(group.name(), group.epoch(), durations, snapshot.timestampMillis()),
                 "every DNS server shows epoch " + group.epoch());
     }
 
-    /** {@link Rule#CLASS_GONE}. */
+    /** {@link Rule#TRAFFIC_CLASS_REMOVED}. */
     static Verdict checkClassRemoved(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         String pendingClass = null;
         for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
-            if (entry.getValue().target() != TrafficClass.Target.NOBODY) {
+            if (entry.getValue().target() != TrafficClass.Target.NONE) {
                 continue;
             }
             if (snapshot.timestamps().removedNames().contains(entry.getKey())) {

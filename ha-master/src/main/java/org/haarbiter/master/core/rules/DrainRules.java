@@ -36,7 +36,7 @@ final class DrainRules {
                         null);
     }
 
-    /** {@link Rule#CHOOSE_DRAINED}. */
+    /** {@link Rule#SELECT_SWITCHOVER_CANDIDATE}. */
     static Verdict selectCandidate(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining draining)) {
@@ -79,7 +79,7 @@ final class DrainRules {
                 "it holds everything that the drained primary " + group.primary() + " has");
     }
 
-    /** {@link Rule#ABANDON}. */
+    /** {@link Rule#ABORT_SWITCHOVER}. */
     static Verdict checkAbort(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining)) {

@@ -49,12 +49,12 @@ public final class EvacuationRules {
     }
 
     private static boolean mustEvacuate(GroupSnapshot snapshot, String site, Evacuation evacuation) {
-        return evacuation.stage() == Evacuation.Stage.LEAVING
+        return evacuation.stage() == Evacuation.Stage.EVACUATING
                 && snapshot.adopted().primaryMember().site().equals(site);
     }
 
     private static boolean mustFailBack(GroupSnapshot snapshot, String site, Evacuation evacuation) {
-        return evacuation.stage() == Evacuation.Stage.RETURNING
+        return evacuation.stage() == Evacuation.Stage.FAILING_BACK
                 && evacuation.movedGroups().containsKey(snapshot.name())
                 && !snapshot.adopted().primaryMember().site().equals(site);
     }
@@ -120,7 +120,7 @@ public final class EvacuationRules {
                     evacuation,
                     planFailback(snapshot, site, formerPrimary),
                     "the groups of site " + site + " return",
-                    "RETURN");
+                    "FAILBACK");
         }
         return new Skip("it needn't return to a site");
     }
@@ -184,7 +184,7 @@ public final class EvacuationRules {
         if (!snapshot.isInState(ServerState.RUNNING, name)) {
             return name + " is " + lastReport.report().state().name().toLowerCase(java.util.Locale.ROOT);
         }
-        if (member.status() == MembershipStatus.AWAY) {
+        if (member.status() == MembershipStatus.OUT_OF_SYNC) {
             return name + " is away";
         }
         return EligibilityCheck.isElectable(snapshot, member)

@@ -8,7 +8,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
  * One rule's current verdict on a group.
  *
  * @param rule the rule
- * @param outcome {@code acts}, {@code holds}, {@code passes} or {@code not asked}
+ * @param outcome {@code fires}, {@code blocks}, {@code skipped} or {@code not-evaluated}
  * @param reason the evidence, or the reason that stopped the rule
  * @param remedy what an operator can do about a rule that blocks
  */
@@ -25,15 +25,15 @@ public record Explanation(Rule rule, String outcome, String reason, Remedy remed
         boolean decided = false;
         for (Rule rule : Rule.values()) {
             if (decided || (snapshot.group() == null && rule != Rule.ADOPT)) {
-                explanations.add(new Explanation(rule, "not asked", "", Remedy.NONE));
+                explanations.add(new Explanation(rule, "not-evaluated", "", Remedy.NONE));
                 continue;
             }
             Verdict verdict = rule.check(snapshot);
             decided = !(verdict instanceof Verdict.Skip);
-            String outcome = verdict instanceof Verdict.Fire ? "acts" : "passes";
+            String outcome = verdict instanceof Verdict.Fire ? "fires" : "skipped";
             explanations.add(
                     verdict instanceof Verdict.Block block
-                            ? new Explanation(rule, "holds", block.reason(), block.remedy())
+                            ? new Explanation(rule, "blocks", block.reason(), block.remedy())
                             : new Explanation(rule, outcome, verdict.message(), Remedy.NONE));
         }
         return explanations;

@@ -148,10 +148,10 @@ public final class GoalPlanner {
         OperatorOverrides.Fenced fenceOverride =
                 group.maintenance().overrides().fenced().get(member.name());
         if (fenceOverride != null
-                && !(group.phase() instanceof Phase.Sealing && member.status() == MembershipStatus.FOLLOWING)) {
+                && !(group.phase() instanceof Phase.Sealing && member.status() == MembershipStatus.IN_SYNC)) {
             return fencedGoal(term, group, fenceOverride.describe());
         }
-        if (member.status() == MembershipStatus.AWAY) {
+        if (member.status() == MembershipStatus.OUT_OF_SYNC) {
             return fencedGoal(term, group, "it is away until its history is known to be part of the primary's");
         }
         return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
@@ -349,7 +349,7 @@ public final class GoalPlanner {
     /** The donor whose copy replaces the member's data: the chosen donor, or another if that is unavailable; null if there is none. */
     private static @Nullable Member donor(Group group, Member member, Map<String, ReceivedReport> reports) {
         String desired = member.donor();
-        if (desired == null || member.status() != MembershipStatus.AWAY) {
+        if (desired == null || member.status() != MembershipStatus.OUT_OF_SYNC) {
             return null;
         }
         List<Member> donors = donors(group, reports);

@@ -44,7 +44,7 @@ final class LosslessProof {
         }
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
-            if (lastReport == null || member.status() != MembershipStatus.AWAY || member.donor() != null) {
+            if (lastReport == null || member.status() != MembershipStatus.OUT_OF_SYNC || member.donor() != null) {
                 continue;
             }
             Position writes = group.acknowledgedPart(lastReport.received());
@@ -156,7 +156,7 @@ final class LosslessProof {
             // Crash recovery may remove a primary's commits that waited in vain. The replicas' marks have the others.
             boolean relevant = name.equals(group.primary())
                     ? !group.commitsWait()
-                    : group.member(name).status() == MembershipStatus.FOLLOWING;
+                    : group.member(name).status() == MembershipStatus.IN_SYNC;
             if (mark != null && relevant && !position.covers(group.acknowledgedPart(mark.applied()))) {
                 return false;
             }
@@ -196,7 +196,7 @@ final class LosslessProof {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
             if (lastReport == null
                     || member.name().equals(group.primary())
-                    || member.status() == MembershipStatus.FOLLOWING
+                    || member.status() == MembershipStatus.IN_SYNC
                     || lastReport.report().rebuilding()
                     || !lastReport.isFenced(group.epoch())
                     || lastReport.report().sealedEpoch() != group.epoch()
@@ -265,7 +265,7 @@ final class LosslessProof {
     private static List<ReceivedReport> withAllAcknowledgedWrites(GroupSnapshot snapshot, List<ReceivedReport> all) {
         Group group = snapshot.adopted();
         return all.stream()
-                .filter(lastReport -> group.member(lastReport.report().member()).status() == MembershipStatus.FOLLOWING
+                .filter(lastReport -> group.member(lastReport.report().member()).status() == MembershipStatus.IN_SYNC
                         || group.acknowledgedPart(lastReport.received()).covers(lastReport.received()))
                 .filter(lastReport -> all.stream()
                         .allMatch(other -> lastReport.received().covers(group.acknowledgedPart(other.received()))))

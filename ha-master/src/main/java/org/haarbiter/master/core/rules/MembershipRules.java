@@ -205,7 +205,7 @@ final class MembershipRules {
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             MemberReport report = lastReport.report();
             Member loggedMember = group.members().get(report.member());
-            boolean outside = loggedMember == null || loggedMember.status() == MembershipStatus.AWAY;
+            boolean outside = loggedMember == null || loggedMember.status() == MembershipStatus.OUT_OF_SYNC;
             if (!outside
                     || report.member().equals(group.primary())
                     || !snapshot.isInState(ServerState.RUNNING, report.member())
@@ -264,7 +264,7 @@ final class MembershipRules {
                 continue;
             }
             // A known member keeps its address, or a stolen agent key could change it by leaving and rejoining.
-            Member member = Member.of(report, MembershipStatus.FOLLOWING)
+            Member member = Member.of(report, MembershipStatus.IN_SYNC)
                     .withAddress(loggedMember == null ? report.address() : loggedMember.address());
             return new Fire(
                     new MemberJoined(
@@ -328,7 +328,7 @@ final class MembershipRules {
                                     replica.address(),
                                     replica.serverId(),
                                     !replica.electable(),
-                                    MembershipStatus.FOLLOWING,
+                                    MembershipStatus.IN_SYNC,
                                     null),
                             cause,
                             snapshot.timestampMillis()),
@@ -363,7 +363,7 @@ final class MembershipRules {
         List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
-            if (member.status() == MembershipStatus.AWAY
+            if (member.status() == MembershipStatus.OUT_OF_SYNC
                     && !group.isOutOfService(member.name())
                     && member.donor() == null
                     && backoffReason(snapshot, member.name()) == null
@@ -381,7 +381,7 @@ final class MembershipRules {
                                 member.name(),
                                 null,
                                 donors.get(0).name(),
-                                "rule MEMBER_COPIES",
+                                "rule MEMBER_RESYNC",
                                 reason,
                                 snapshot.evidence(),
                                 snapshot.timestampMillis()),

@@ -17,7 +17,7 @@ import org.haarbiter.master.core.state.Trigger;
 final class PauseRules {
     private PauseRules() {}
 
-    /** {@link Rule#PAUSE_OVER}. */
+    /** {@link Rule#PAUSE_EXPIRED}. */
     static Verdict checkPauseExpired(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         String reason = Pause.expiryReason(group.maintenance().pause(), snapshot.timestampMillis());
@@ -26,7 +26,7 @@ final class PauseRules {
                 : new Fire(new Resumed(group.name(), "arbiter", reason, snapshot.timestampMillis()), reason);
     }
 
-    /** {@link Rule#DOWNTIME_OVER}. */
+    /** {@link Rule#DOWNTIME_EXPIRED}. */
     static Verdict checkDowntimeExpired(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         for (Map.Entry<String, Pause> entry : group.maintenance().downtimes().entrySet()) {
@@ -47,7 +47,7 @@ final class PauseRules {
                                         ", ", group.maintenance().downtimes().keySet()));
     }
 
-    /** {@link Rule#REOPEN_PAUSED}. */
+    /** {@link Rule#RESTARTED_WHILE_PAUSED}. */
     static Verdict checkRestartWhilePaused(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (snapshot.pause() == null) {

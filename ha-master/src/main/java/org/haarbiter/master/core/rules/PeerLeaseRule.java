@@ -13,7 +13,7 @@ import org.haarbiter.master.core.state.PolicyEntries.PeersChanged;
 final class PeerLeaseRule {
     private PeerLeaseRule() {}
 
-    /** {@link Rule#PEERS}. */
+    /** {@link Rule#UPDATE_LEASE_PEERS}. */
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());

@@ -70,6 +70,6 @@ final class PrimaryUnreachableRule {
                         + " still receives from its server: an agent's death isn't its server's");
             }
         }
-        return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_SILENT, cause);
+        return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
     }
 }

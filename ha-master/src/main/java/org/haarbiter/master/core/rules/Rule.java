@@ -31,30 +31,30 @@ public enum Rule {
     DRAIN_LOST(
             "A planned switch becomes an unplanned one when the old primary is lost while it is drained.",
             DrainRules::checkPrimaryLost),
-    CHOOSE_DRAINED(
+    SELECT_SWITCHOVER_CANDIDATE(
             "In a planned switch the candidate is chosen once it holds everything that the drained primary has.",
             DrainRules::selectCandidate),
-    ABANDON(
+    ABORT_SWITCHOVER(
             "A planned switch whose primary can't be drained, or whose candidate doesn't catch up in time, is given up.",
             DrainRules::checkAbort),
-    CHOOSE_SEALED(
+    SELECT_FAILOVER_CANDIDATE(
             "After a failure the candidate is chosen when it is proved that the old primary can't write and nothing is lost.",
             CandidateSelector::check),
-    NAMES_PUBLISHED(
+    DNS_PUBLISHED(
             "The DNS part of a switch is complete when every authoritative server shows the new epoch.",
             DnsRules::checkPublished),
-    CLASS_GONE(
+    TRAFFIC_CLASS_REMOVED(
             "A traffic class that was removed is forgotten once no DNS server shows its name any more.",
             DnsRules::checkClassRemoved),
-    ACKNOWLEDGERS_DRIFTED(
+    ACKS_DRIFTED(
             "Where somebody else made commits wait for fewer acknowledgements, the log says so before they wait again.",
             SemiSyncRules::checkDrift),
-    PAUSE_OVER("A pause that was set for a while ends by itself.", PauseRules::checkPauseExpired),
-    DOWNTIME_OVER("A member's maintenance ends by itself once its time is over.", PauseRules::checkDowntimeExpired),
+    PAUSE_EXPIRED("A pause that was set for a while ends by itself.", PauseRules::checkPauseExpired),
+    DOWNTIME_EXPIRED("A member's maintenance ends by itself once its time is over.", PauseRules::checkDowntimeExpired),
     DRILL(
             "In a drill that kills the primary's server the rules for lost primaries do the rest; one that hits nothing ends.",
             DrillRule::check),
-    REOPEN_PAUSED(
+    RESTARTED_WHILE_PAUSED(
             "A primary that is restarted while its group is paused opens again. If it has lost writes, a replica that has them is promoted.",
             PauseRules::checkRestartWhilePaused),
     PAUSED("A pause stops everything automatic; commands still work.", PauseRules::check),
@@ -68,7 +68,7 @@ public enum Rule {
     PRIMARY_RESET(
             "When the log of a MySQL or MariaDB primary was reset, a replica takes over, which has everything from before; later writes may be lost, and the old primary must be rebuilt.",
             PrimaryFailureRules::checkReset),
-    PRIMARY_SILENT(
+    PRIMARY_UNREACHABLE(
             "When neither the masters nor its replicas hear of the primary any more, a replica takes over.",
             PrimaryUnreachableRule::check),
     PRIMARY_ISOLATED(
@@ -77,30 +77,30 @@ public enum Rule {
     SWITCH_SCHEDULED(
             "A planned switch that a person has scheduled is made when its time has come, or given up where it can't be made within ten minutes of it.",
             SwitchoverInitiator::checkScheduled),
-    FEWER_ACKNOWLEDGERS(
+    DECREASE_ACKS(
             "Before commits may wait for fewer acknowledgements, the log says so.", SemiSyncRules::checkDecrease),
-    ACKNOWLEDGERS_LOST(
+    SYNC_REPLICAS_LOST(
             "When too few are left to acknowledge, commits wait for fewer; for none only where the group's policy says so.",
             SemiSyncRules::check),
-    MEMBER_AWAY(
+    MEMBER_OUT_OF_SYNC(
             "A replica whose server has ended, that lacks what the primary has purged, or that a person has taken out of service, stops counting, once all others hold everything it can have acknowledged.",
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
             "A fenced member whose history is part of the primary's follows it. One that comes and goes without end waits for up to 20 s each time.",
             MembershipRules::checkJoin),
-    MEMBER_COPIES(
+    MEMBER_RESYNC(
             "A fenced Redis member that holds what the primary lacks has it saved, and takes a copy of the data.",
             MembershipRules::checkResync),
-    PEERS(
+    UPDATE_LEASE_PEERS(
             "Whoever may be promoted must permit a primary to go on without masters; the log says so before it counts.",
             PeerLeaseRule::check),
-    MORE_ACKNOWLEDGERS(
+    INCREASE_ACKS(
             "Once commits wait for more acknowledgements, the log says so, and proofs may count on it.",
             SemiSyncRules::checkIncrease),
     EVACUATE(
             "A group whose primary is in an evacuated site is switched over to a member elsewhere, as planned.",
             EvacuationRules::checkEvacuate),
-    RETURN(
+    FAILBACK(
             "A group that left an evacuated site is switched back, as planned, once a person wants it back.",
             EvacuationRules::checkFailback);
 

@@ -76,7 +76,7 @@ final class SemiSyncRules {
                 group.positionKind().describeAcks(requiredAcks) + " now: " + evidence);
     }
 
-    /** {@link Rule#ACKNOWLEDGERS_DRIFTED}. */
+    /** {@link Rule#ACKS_DRIFTED}. */
     static Verdict checkDrift(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
@@ -88,7 +88,7 @@ final class SemiSyncRules {
                 : new Skip("commits wait for what the log says");
     }
 
-    /** {@link Rule#FEWER_ACKNOWLEDGERS}. */
+    /** {@link Rule#DECREASE_ACKS}. */
     static Verdict checkDecrease(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         int desired = group.desiredAcks();
@@ -102,7 +102,7 @@ final class SemiSyncRules {
                 : new Skip("commits wait for no more acknowledgements than wanted");
     }
 
-    /** {@link Rule#MORE_ACKNOWLEDGERS}. */
+    /** {@link Rule#INCREASE_ACKS}. */
     static Verdict checkIncrease(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());

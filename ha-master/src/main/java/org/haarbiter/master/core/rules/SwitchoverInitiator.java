@@ -54,7 +54,7 @@ public final class SwitchoverInitiator {
         if (group.isOutOfService(targetName)) {
             return CommandOutcome.rejected(outOfServiceMessage(group, targetName));
         }
-        if (member.status() == MembershipStatus.AWAY) {
+        if (member.status() == MembershipStatus.OUT_OF_SYNC) {
             return CommandOutcome.rejected(targetName + " doesn't follow " + group.primary() + " (hactl why "
                     + group.name() + " says what keeps it away)");
         }

@@ -35,21 +35,21 @@ public record CheckedEndpoint(String address, String site, int weight, int order
         /** No clients are to be sent to the endpoint: it is under maintenance. */
         DRAINED,
         /** Clients are sent to the endpoint, whatever the checks find. */
-        HELD_IN,
+        FORCED_UP,
         /** No clients are sent to the endpoint, whatever the checks find. */
-        HELD_OUT;
+        FORCED_DOWN;
 
         /** True if this order keeps clients away from the endpoint. */
         public boolean excludes() {
-            return this != HELD_IN;
+            return this != FORCED_UP;
         }
 
         /** The order as text for operators. */
         public String describe() {
             return switch (this) {
                 case DRAINED -> "drained";
-                case HELD_IN -> "held in";
-                case HELD_OUT -> "held out";
+                case FORCED_UP -> "forced up";
+                case FORCED_DOWN -> "forced down";
             };
         }
     }

@@ -20,7 +20,7 @@ public final class DnsEntries {
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /** Every authoritative server was read back with the names of this epoch. */
-    @LogEntry.Kind("names-published")
+    @LogEntry.Kind("dns-published")
     public record DnsPublished(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
             implements AtEpoch {
         /** Copies the times. */
@@ -40,7 +40,7 @@ public final class DnsEntries {
                             index,
                             this,
                             epoch,
-                            SwitchStep.NAMES_PUBLISHED.kind(),
+                            SwitchStep.DNS_PUBLISHED.kind(),
                             "arbiter",
                             "every DNS server shows " + current.primary() + " as primary",
                             durations));
@@ -101,7 +101,7 @@ public final class DnsEntries {
      *
      * @param name the name of the class, which is also its name in the DNS
      */
-    @LogEntry.Kind("class-set")
+    @LogEntry.Kind("traffic-class-set")
     public record TrafficClassSet(
             String group, String name, TrafficClass trafficClass, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
@@ -123,16 +123,16 @@ public final class DnsEntries {
                             index,
                             this,
                             current.epoch(),
-                            trafficClass.equals(TrafficClass.REMOVED) ? "class-removed" : "class-set",
+                            trafficClass.equals(TrafficClass.REMOVED) ? "traffic-class-removed" : "traffic-class-set",
                             actor,
                             "traffic class '" + name + "': " + trafficClass.describe()
                                     + (before == null ? "" : " (before: " + before.describe() + ")") + ": " + reason,
-                            details("class", name)));
+                            details("traffic_class", name)));
         }
     }
 
     /** No DNS server shows the name of a removed class any more: another group may have it. */
-    @LogEntry.Kind("class-forgotten")
+    @LogEntry.Kind("traffic-class-deleted")
     public record TrafficClassDeleted(String group, String name, long timestampMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -147,10 +147,10 @@ public final class DnsEntries {
                             index,
                             this,
                             current.epoch(),
-                            "class-forgotten",
+                            "traffic-class-deleted",
                             "arbiter",
                             "no DNS server shows '" + name + "' any more",
-                            details("class", name)));
+                            details("traffic_class", name)));
         }
     }
 
@@ -283,7 +283,7 @@ public final class DnsEntries {
      *
      * @param removed by name, the log index of the entry that removed the group; a later removal isn't affected
      */
-    @LogEntry.Kind("endpoint-names-gone")
+    @LogEntry.Kind("endpoint-dns-removed")
     public record EndpointDnsRemoved(SortedMap<String, Long> removed, long timestampMillis) implements AtAnyEpoch {
         /** Copies the names. */
         public EndpointDnsRemoved {
@@ -307,7 +307,7 @@ public final class DnsEntries {
                                     timestampMillis,
                                     removedNames.size() == 1 ? removedNames.first() : "",
                                     0,
-                                    "endpoint-names-gone",
+                                    "endpoint-dns-removed",
                                     "arbiter",
                                     "no DNS server shows " + String.join(", ", removedNames) + " any more",
                                     new TreeMap<>()));
@@ -319,7 +319,7 @@ public final class DnsEntries {
      *
      * @param epochs by group, the epoch at which it was forgotten; a group that was forgotten again later isn't affected
      */
-    @LogEntry.Kind("group-names-gone")
+    @LogEntry.Kind("group-dns-removed")
     public record GroupDnsRemoved(SortedMap<String, Long> epochs, long timestampMillis) implements AtAnyEpoch {
         /** Copies the epochs. */
         public GroupDnsRemoved {
@@ -344,7 +344,7 @@ public final class DnsEntries {
                                     timestampMillis,
                                     removedNames.size() == 1 ? removedNames.first() : "",
                                     0,
-                                    "group-names-gone",
+                                    "group-dns-removed",
                                     "arbiter",
                                     "no DNS server shows names of " + String.join(", ", removedNames) + " any more",
                                     new TreeMap<>()));
@@ -357,7 +357,7 @@ public final class DnsEntries {
      *
      * @param changes the judgements, by group of endpoints and endpoint
      */
-    @LogEntry.Kind("endpoints-judged")
+    @LogEntry.Kind("endpoint-health-changed")
     public record EndpointHealthChanged(SortedMap<String, GroupVerdicts> changes, long timestampMillis)
             implements AtAnyEpoch {
         /**
@@ -405,7 +405,7 @@ public final class DnsEntries {
                             timestampMillis,
                             single ? first : "",
                             0,
-                            "endpoints-judged",
+                            "endpoint-health-changed",
                             "arbiter",
                             single ? "endpoints: " + details.get(first) : "endpoints of " + changed.size() + " groups",
                             single ? new TreeMap<>() : details));
@@ -417,7 +417,7 @@ public final class DnsEntries {
      *
      * @param override the order; null if an earlier order has ended
      */
-    @LogEntry.Kind("endpoint-ordered")
+    @LogEntry.Kind("endpoint-overridden")
     public record EndpointOverridden(
             String name,
             String endpoint,
@@ -443,7 +443,7 @@ public final class DnsEntries {
                             timestampMillis,
                             name,
                             0,
-                            "endpoint-ordered",
+                            "endpoint-overridden",
                             actor,
                             "endpoint " + endpoint + " is "
                                     + (override == null

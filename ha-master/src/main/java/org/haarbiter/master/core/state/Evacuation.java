@@ -30,17 +30,17 @@ public record Evacuation(
     /** The stage of an evacuation. */
     public enum Stage {
         /** Groups are switched over to members elsewhere. Groups that can't switch yet follow once they can. */
-        LEAVING,
+        EVACUATING,
         /** No group is moved any more. Members in the site are still not chosen while there is another candidate. */
         STOPPED,
         /** The groups that have left are switched back. */
-        RETURNING,
+        FAILING_BACK,
         /** No group is moved any more; the site is like any other. */
-        RETURN_STOPPED;
+        FAILBACK_STOPPED;
 
         /** True if no member in the site is to become a primary while there is another candidate. */
         public boolean avoidsSite() {
-            return this == LEAVING || this == STOPPED;
+            return this == EVACUATING || this == STOPPED;
         }
     }
 
@@ -51,7 +51,7 @@ public record Evacuation(
         /** No further group is moved, whichever way. */
         STOP,
         /** The groups that have left come back. */
-        RETURN,
+        FAILBACK,
         /** The evacuation is over, and every group stays where it is. */
         END
     }
@@ -75,15 +75,15 @@ public record Evacuation(
         return switch (entry.action()) {
             case EVACUATE ->
                 new Evacuation(
-                        Stage.LEAVING,
+                        Stage.EVACUATING,
                         entry.parallelism(),
                         entry.actor(),
                         entry.reason(),
                         entry.timestampMillis(),
                         before == null ? new TreeMap<>() : before.movedGroups());
             case STOP ->
-                before == null ? null : before.with(before.stage().avoidsSite() ? Stage.STOPPED : Stage.RETURN_STOPPED);
-            case RETURN -> {
+                before == null ? null : before.with(before.stage().avoidsSite() ? Stage.STOPPED : Stage.FAILBACK_STOPPED);
+            case FAILBACK -> {
                 TreeMap<String, String> movedGroups =
                         new TreeMap<>(before == null ? new TreeMap<>() : before.movedGroups());
                 for (Group group : state.groups().values()) {
@@ -97,7 +97,7 @@ public record Evacuation(
                 yield movedGroups.isEmpty()
                         ? null
                         : new Evacuation(
-                                Stage.RETURNING,
+                                Stage.FAILING_BACK,
                                 entry.parallelism(),
                                 entry.actor(),
                                 entry.reason(),

@@ -155,7 +155,7 @@ public final class FleetEntries {
             String description = switch (action) {
                 case EVACUATE -> "its primaries go elsewhere, " + parallelism + " groups at a time at the most";
                 case STOP -> "no further group is moved";
-                case RETURN ->
+                case FAILBACK ->
                     after == null
                             ? "its evacuation is over, and no group has to come back"
                             : after.movedGroups().size() + " groups come back, " + parallelism
@@ -172,7 +172,7 @@ public final class FleetEntries {
                             switch (action) {
                                 case EVACUATE -> "evacuation-started";
                                 case STOP -> "evacuation-stopped";
-                                case RETURN -> "return-started";
+                                case FAILBACK -> "failback-started";
                                 case END -> "evacuation-ended";
                             },
                             actor,
@@ -216,7 +216,7 @@ public final class FleetEntries {
      * why.
      *
      * @param master the master's name and Raft address, or the address alone if the leader's settings don't name it
-     * @param problem the reason why the master stays; empty except with {@link MasterChange#STAYS}
+     * @param problem the reason why the master stays; empty except with {@link MasterChange#REMOVAL_FAILED}
      */
     @LogEntry.Kind("master-changed")
     public record MasterChanged(
@@ -240,7 +240,7 @@ public final class FleetEntries {
      * @param text how the hook ended
      * @param details the hook and its output; for the audit log only
      */
-    @LogEntry.Kind("hook-ran")
+    @LogEntry.Kind("hook-finished")
     public record HookFinished(
             String groupName,
             long epoch,
@@ -257,7 +257,7 @@ public final class FleetEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             AuditEvent event =
-                    new AuditEvent(index, timestampMillis, groupName, epoch, "hook-ended", "arbiter", text, details);
+                    new AuditEvent(index, timestampMillis, groupName, epoch, "hook-finished", "arbiter", text, details);
             Group current = state.group(groupName);
             return current == null
                     ? state.withEvent(event)

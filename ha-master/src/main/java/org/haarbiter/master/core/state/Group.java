@@ -201,7 +201,7 @@ public record Group(
         // Several rules ask this at each heartbeat, and a stream costs more than the work.
         List<Member> replicas = new ArrayList<>(members.size());
         for (Member member : members.values()) {
-            if (member.status() == MembershipStatus.FOLLOWING && !member.name().equals(primaryTerm.primary())) {
+            if (member.status() == MembershipStatus.IN_SYNC && !member.name().equals(primaryTerm.primary())) {
                 replicas.add(member);
             }
         }

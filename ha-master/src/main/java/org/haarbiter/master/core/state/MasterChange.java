@@ -7,16 +7,16 @@ public enum MasterChange {
     /** The master no longer votes. */
     REMOVED("master-removed", "is removed"),
     /** The master leads and is to be removed. This is recorded beforehand, since afterwards the master can't write to the log any more. */
-    LEAVES("master-leaves", "leads and is being removed"),
+    LEAVING("master-leaving", "leads and is being removed"),
     /** The master was leaving, but the removal failed. */
-    STAYS("master-stays", "stays a master, its removal failed"),
+    REMOVAL_FAILED("master-removal-failed", "stays a master, its removal failed"),
     /**
      * The master is to lead from now on. This is recorded beforehand, since afterwards the present leader can't write to the log any
      * more.
      */
-    TAKES_OVER("leader-transfer", "is to take over the lead"),
+    LEADER_TRANSFER("leader-transfer", "is to take over the lead"),
     /** The master was to take over the lead, but didn't. */
-    TAKES_NOT("leader-transfer-failed", "doesn't take over the lead");
+    LEADER_TRANSFER_FAILED("leader-transfer-failed", "doesn't take over the lead");
 
     private final String kind;
     private final String description;

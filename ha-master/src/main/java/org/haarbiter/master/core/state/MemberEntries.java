@@ -148,7 +148,7 @@ public final class MemberEntries {
      *
      * @param registered the group and its policy
      */
-    @LogEntry.Kind("group-expected")
+    @LogEntry.Kind("group-registered")
     public record GroupRegistered(RegisteredGroup registered) implements AtAnyEpoch {
         @Override
         public String group() {
@@ -172,7 +172,7 @@ public final class MemberEntries {
                             index,
                             this,
                             0,
-                            "group-expected",
+                            "group-registered",
                             registered.actor(),
                             "expected at " + addresses + ", to be "
                                     + registered.policy().describe(registered.positionKind()) + ": "
@@ -186,7 +186,7 @@ public final class MemberEntries {
      *
      * @param epoch the adopted group's epoch; 0 for a group that is only expected
      */
-    @LogEntry.Kind("group-forgotten")
+    @LogEntry.Kind("group-deleted")
     public record GroupDeleted(String group, long epoch, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
         @Override
@@ -201,7 +201,7 @@ public final class MemberEntries {
                                         index,
                                         this,
                                         epoch,
-                                        "group-forgotten",
+                                        "group-deleted",
                                         actor,
                                         "gone for good, with members "
                                                 + String.join(
@@ -211,7 +211,7 @@ public final class MemberEntries {
             return state.registeredGroup(group) == null
                     ? state
                     : state.withoutRegistered(
-                            group, event(index, this, 0, "group-forgotten", actor, reason, new TreeMap<>()));
+                            group, event(index, this, 0, "group-deleted", actor, reason, new TreeMap<>()));
         }
     }
 
@@ -222,7 +222,7 @@ public final class MemberEntries {
      * @param epoch the newest epoch that the group is known to have had. A later adoption goes on above it
      * @param released true if the group was adopted here, at that epoch
      */
-    @LogEntry.Kind("keeper-changed")
+    @LogEntry.Kind("owner-changed")
     public record OwnerChanged(
             String group,
             String ownerCluster,
@@ -248,7 +248,7 @@ public final class MemberEntries {
                             index,
                             this,
                             released ? epoch : 0,
-                            "keeper-changed",
+                            "owner-changed",
                             actor,
                             description + ": " + reason,
                             details("cluster", ownerCluster)));
@@ -267,7 +267,7 @@ public final class MemberEntries {
             }
             boolean known = current.members().containsKey(member.name());
             return state.with(
-                    current.withMember(member.withStatus(MembershipStatus.FOLLOWING))
+                    current.withMember(member.withStatus(MembershipStatus.IN_SYNC))
                             .withWriterHistory(current.history().writerHistory().withJoined(member.name())),
                     event(
                             index,
@@ -281,7 +281,7 @@ public final class MemberEntries {
     }
 
     /** A replica's server has ended and everything it acknowledged is held by the others: it counts no more. */
-    @LogEntry.Kind("member-away")
+    @LogEntry.Kind("member-out-of-sync")
     public record MemberOutOfSync(String group, long epoch, String member, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
@@ -291,12 +291,12 @@ public final class MemberEntries {
                 return state;
             }
             return state.with(
-                    current.withMember(current.member(member).withStatus(MembershipStatus.AWAY)),
+                    current.withMember(current.member(member).withStatus(MembershipStatus.OUT_OF_SYNC)),
                     event(
                             index,
                             this,
                             epoch,
-                            "member-away",
+                            "member-out-of-sync",
                             "arbiter",
                             member + " no longer counts as an acknowledger",
                             details("member", member, "evidence", evidence)));
@@ -413,7 +413,7 @@ public final class MemberEntries {
             Member known = current == null ? null : current.members().getOrDefault(member, newMember);
             if (current == null
                     || known == null
-                    || known.status() != MembershipStatus.AWAY
+                    || known.status() != MembershipStatus.OUT_OF_SYNC
                     || member.equals(current.primary())) {
                 return state;
             }

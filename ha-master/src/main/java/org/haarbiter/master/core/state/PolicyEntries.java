@@ -20,7 +20,7 @@ public final class PolicyEntries {
      * The number of acknowledgements that commits wait for has changed. A higher number is in force already; a lower number applies
      * from this entry on.
      */
-    @LogEntry.Kind("acknowledgers-changed")
+    @LogEntry.Kind("required-acks-changed")
     public record RequiredAcksChanged(String group, long epoch, int requiredAcks, String evidence, long timestampMillis)
             implements AtEpoch {
         @Override
@@ -35,7 +35,7 @@ public final class PolicyEntries {
                             index,
                             this,
                             epoch,
-                            "acknowledgers-changed",
+                            "required-acks-changed",
                             "arbiter",
                             current.positionKind().describeAcks(requiredAcks) + " (before: " + current.requiredAcks()
                                     + ")",

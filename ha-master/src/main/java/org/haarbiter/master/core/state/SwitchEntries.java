@@ -107,7 +107,7 @@ public final class SwitchEntries {
             details.put("candidate", candidate);
             details.put("from", current.primary());
             if (repointedReplica != null) {
-                details.put("vanguard", repointedReplica);
+                details.put("repointed_replica", repointedReplica);
             }
             OperatorOverrides.Scheduled scheduled =
                     current.maintenance().overrides().switchover();
@@ -126,7 +126,7 @@ public final class SwitchEntries {
     }
 
     /** A planned switch is given up before the primary was drained. */
-    @LogEntry.Kind("preparation-ended")
+    @LogEntry.Kind("preparation-aborted")
     public record PreparationAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -139,7 +139,7 @@ public final class SwitchEntries {
                     current.withPhase(new Phase.Steady())
                             .withPendingHooks(
                                     current.pendingHooks().withEnded(new PendingHooks.End(index, false, message))),
-                    event(index, this, epoch, "preparation-ended", "arbiter", message, new TreeMap<>()));
+                    event(index, this, epoch, "preparation-aborted", "arbiter", message, new TreeMap<>()));
         }
     }
 
@@ -166,7 +166,7 @@ public final class SwitchEntries {
     }
 
     /** A drill has ended without the primary's server being killed. */
-    @LogEntry.Kind("drill-ended")
+    @LogEntry.Kind("drill-aborted")
     public record DrillAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -179,7 +179,7 @@ public final class SwitchEntries {
                                     index,
                                     this,
                                     epoch,
-                                    "drill-ended",
+                                    "drill-aborted",
                                     "arbiter",
                                     "the drill is given up: " + cause,
                                     new TreeMap<>()));
@@ -246,10 +246,10 @@ public final class SwitchEntries {
                 details.put("target", target);
             }
             if (switchover) {
-                details.put("planned", "true");
+                details.put("switchover", "true");
             }
             if (repointedReplica != null) {
-                details.put("vanguard", repointedReplica);
+                details.put("repointed_replica", repointedReplica);
             }
             if (acceptDataLoss) {
                 details.put("accept_data_loss", "true");
@@ -308,7 +308,7 @@ public final class SwitchEntries {
      * @param proof why no acknowledged write is lost, or a statement that some may be lost
      * @param evidence the facts that were seen; for the audit log only
      */
-    @LogEntry.Kind("candidate-chosen")
+    @LogEntry.Kind("candidate-selected")
     public record CandidateSelected(
             String group,
             long epoch,
@@ -346,12 +346,12 @@ public final class SwitchEntries {
             diverged.remove(candidate);
             for (Member replica : current.replicas()) {
                 if (!compatible.contains(replica.name()) && !replica.name().equals(candidate)) {
-                    next = next.withMember(replica.withStatus(MembershipStatus.AWAY));
+                    next = next.withMember(replica.withStatus(MembershipStatus.OUT_OF_SYNC));
                 }
             }
             if (!candidate.equals(current.primary())) {
-                next = next.withMember(current.primaryMember().withStatus(MembershipStatus.AWAY));
-                next = next.withMember(next.member(candidate).withStatus(MembershipStatus.FOLLOWING));
+                next = next.withMember(current.primaryMember().withStatus(MembershipStatus.OUT_OF_SYNC));
+                next = next.withMember(next.member(candidate).withStatus(MembershipStatus.IN_SYNC));
             }
             String floor = current.committedPart(current.positionKind().parse(targetPosition))
                     .toString();
@@ -365,8 +365,8 @@ public final class SwitchEntries {
                     .withPendingHooks(next.pendingHooks().withCandidate(candidate));
             TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("candidate", candidate);
-            details.put("writer", writerId);
-            details.put("up_to", targetPosition);
+            details.put("writer_id", writerId);
+            details.put("target_position", targetPosition);
             details.put("proof", proof);
             return state.with(
                     next,
@@ -374,7 +374,7 @@ public final class SwitchEntries {
                             index,
                             this,
                             epoch,
-                            SwitchStep.CANDIDATE_CHOSEN.kind(),
+                            SwitchStep.CANDIDATE_SELECTED.kind(),
                             "arbiter",
                             candidate + ": " + proof,
                             details));
@@ -418,7 +418,7 @@ public final class SwitchEntries {
     }
 
     /** A planned switch is given up; the primary opens again, under the new epoch. */
-    @LogEntry.Kind("switch-abandoned")
+    @LogEntry.Kind("switch-aborted")
     public record SwitchAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -431,7 +431,7 @@ public final class SwitchEntries {
                     current.withPhase(new Phase.Promoting(""))
                             .withPendingHooks(
                                     current.pendingHooks().withEnded(new PendingHooks.End(index, false, message))),
-                    event(index, this, epoch, SwitchStep.SWITCH_ABANDONED.kind(), "arbiter", message, new TreeMap<>()));
+                    event(index, this, epoch, SwitchStep.SWITCH_ABORTED.kind(), "arbiter", message, new TreeMap<>()));
         }
     }
 

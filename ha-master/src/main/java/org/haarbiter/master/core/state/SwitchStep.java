@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 public enum SwitchStep {
     GROUP_ADOPTED,
     SWITCH_STARTED,
-    CANDIDATE_CHOSEN,
+    CANDIDATE_SELECTED,
     SWITCH_COMPLETED,
-    SWITCH_ABANDONED,
-    NAMES_PUBLISHED;
+    SWITCH_ABORTED,
+    DNS_PUBLISHED;
 
     private final String kind = name().toLowerCase(Locale.ROOT).replace('_', '-');
 

@@ -19,7 +19,7 @@ public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallb
     public static final int MAX_PER_GROUP = 16;
 
     /** Marks a removed class, whose name must not exist. The class is forgotten once no DNS server shows its name. */
-    public static final TrafficClass REMOVED = new TrafficClass(Target.NOBODY, new TreeSet<>(), Fallback.NONE);
+    public static final TrafficClass REMOVED = new TrafficClass(Target.NONE, new TreeSet<>(), Fallback.NONE);
 
     /** Which members a name leads to. */
     public enum Target {
@@ -30,7 +30,7 @@ public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallb
         /** The pinned members. No other name leads to them. */
         MEMBERS,
         /** No member: the name must not exist. */
-        NOBODY
+        NONE
     }
 
     /** Where a pinned name leads while none of its members is well. */
@@ -67,7 +67,7 @@ public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallb
         return switch (target) {
             case PRIMARY -> "follows the primary";
             case REPLICAS -> "follows the replicas";
-            case NOBODY -> "removed";
+            case NONE -> "removed";
             case MEMBERS ->
                 "pinned to " + String.join(", ", pinnedMembers)
                         + switch (fallback) {

@@ -11,7 +11,7 @@ public enum Trigger {
     /** The primary's log was reset while it took writes. */
     PRIMARY_RESET,
     /** Nothing is heard of the primary, neither by the masters nor by its replicas. */
-    PRIMARY_SILENT,
+    PRIMARY_UNREACHABLE,
     /** The primary is healthy, but its commits wait because no replica can connect to it. */
     PRIMARY_ISOLATED,
     /** The chosen candidate was lost before it opened. */
@@ -26,7 +26,7 @@ public enum Trigger {
         return this == PRIMARY_DEAD
                 || this == PRIMARY_HUNG
                 || this == PRIMARY_RESET
-                || this == PRIMARY_SILENT
+                || this == PRIMARY_UNREACHABLE
                 || this == PRIMARY_ISOLATED
                 || this == DRAIN_LOST;
     }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param switchedAtMillis when the first switch began, by the wall clock of the leader at that time
  */
 public record WriteOutage(boolean switchover, boolean drill, Detection detection, long switchedAtMillis) {
-    private static final String SWITCHOVER = "outage_planned";
+    private static final String SWITCHOVER = "outage_switchover";
     private static final String DRILL = "drill";
     private static final String DETECTION = "outage_detection_millis";
     private static final String LOWER_BOUND = "outage_lower_bound";

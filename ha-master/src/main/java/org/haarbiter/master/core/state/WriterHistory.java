@@ -35,7 +35,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
         for (Member member : members.values()) {
             if (member.name().equals(primary)) {
                 writer = member.serverId();
-            } else if (member.status() == MembershipStatus.AWAY) {
+            } else if (member.status() == MembershipStatus.OUT_OF_SYNC) {
                 diverged.add(member.name());
             }
         }

@@ -141,8 +141,8 @@ class EndpointGroupTest {
     void overrideTakesPrecedenceOverChecks() {
         EndpointGroup overridden = threeEndpoints()
                 .withHealthy("a", "b")
-                .withOverride("a", EndpointGroupFixture.override(OverrideMode.HELD_IN))
-                .withOverride("b", EndpointGroupFixture.override(OverrideMode.HELD_OUT));
+                .withOverride("a", EndpointGroupFixture.override(OverrideMode.FORCED_UP))
+                .withOverride("b", EndpointGroupFixture.override(OverrideMode.FORCED_DOWN));
         assertThat(EndpointGroupFixture.withHealthy(overridden, "b").served()).containsExactly("a");
         assertThat(EndpointGroupFixture.withHealthy(overridden, "b", "c").served())
                 .containsExactly("a", "c");
@@ -163,8 +163,8 @@ class EndpointGroupTest {
                 .contains("hactl endpoint hold web b --in --reason ...");
         assertThat(group.overrideProblem("b", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .isNull();
-        assertThat(group.withOverride("b", EndpointGroupFixture.override(OverrideMode.HELD_IN))
-                        .overrideProblem("a", EndpointGroupFixture.override(OverrideMode.HELD_OUT)))
+        assertThat(group.withOverride("b", EndpointGroupFixture.override(OverrideMode.FORCED_UP))
+                        .overrideProblem("a", EndpointGroupFixture.override(OverrideMode.FORCED_DOWN)))
                 .isNull();
         assertThat(group.overrideProblem("d", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .isEqualTo("no endpoint 'd' in 'web' (known: a, b, c)");
