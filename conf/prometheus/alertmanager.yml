@@ -24,7 +24,7 @@ route:
 
 inhibit_rules:
   # Without a leader nothing else can be judged, and the rest follows from it.
-  - source_matchers: [alertname="ArbiterWithoutLeader"]
+  - source_matchers: [alertname="ArbiterNoLeader"]
     target_matchers: [alertname=~"ArbiterGroup.*|ArbiterSwitch.*|ArbiterMember.*|ArbiterCannotFailOver"]
   # A lost site is one message, not one for each of its groups.
   - source_matchers: [alertname="ArbiterMassFailure"]
@@ -33,7 +33,7 @@ inhibit_rules:
     target_matchers: [alertname=~"ArbiterCannotFailOver|ArbiterDnsPending"]
     equal: [group]
   - source_matchers: [alertname="ArbiterMemberDown"]
-    target_matchers: [alertname=~"ArbiterServerIll|ArbiterReplica.*|ArbiterProblems"]
+    target_matchers: [alertname=~"ArbiterServerUnhealthy|ArbiterReplication.*|ArbiterAgentProblems"]
     equal: [group, member]
   - source_matchers: [alertname="ArbiterNoHealthyEndpoint"]
     target_matchers: [alertname=~"ArbiterEndpoint.*"]

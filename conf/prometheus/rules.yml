@@ -4,7 +4,7 @@
 groups:
   - name: ha-arbiter
     rules:
-      - alert: ArbiterWithoutLeader
+      - alert: ArbiterNoLeader
         expr: (sum(ha_master_leader) or vector(0)) != 1
         for: 10s
         labels: {severity: critical}
@@ -28,8 +28,8 @@ groups:
           summary: "Agent {{ $labels.instance }} doesn't answer"
           description: "Prometheus can't read its metrics. An agent's death isn't its server's, but a primary without an agent can't renew its permission. See the journal of ha-agent on its host."
           runbook_url: "docs/troubleshooting.md#agent_unreachable"
-      - alert: ArbiterMembersUnheard
-        expr: max(ha_members_unheard) > 0
+      - alert: ArbiterMembersUnreachable
+        expr: max(ha_members_unreachable) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -59,7 +59,7 @@ groups:
           summary: "{{ $labels.group }} was switched"
           description: "The epoch of {{ $labels.group }} grew within the last 5 minutes: a failover, a switchover or a person's promotion. 'hactl log {{ $labels.group }}' tells why, and on what evidence."
           runbook_url: "docs/troubleshooting.md#a-group-was-switched"
-      - alert: ArbiterGroupGoesToAndFro
+      - alert: ArbiterGroupFlapping
         expr: max by (group) (changes(ha_group_epoch[15m])) > 2
         labels: {severity: warning}
         annotations:
@@ -83,21 +83,21 @@ groups:
           description: "Nothing protects a group that isn't adopted. Ask 'hactl status', then 'hactl why GROUP'."
           runbook_url: "docs/troubleshooting.md#group_not_adopted"
       - alert: ArbiterMassFailure
-        expr: max(ha_leader_doubts) == 1
+        expr: max(ha_mass_failure_suspected) == 1
         labels: {severity: critical}
         annotations:
           summary: "Many primaries fell silent at once"
           description: "A site is lost, or the leader is cut off: it asks the other masters before it acts. Ask 'hactl status'."
           runbook_url: "docs/troubleshooting.md#mass_failure_suspected"
-      - alert: ArbiterSwitchesWait
-        expr: max(ha_switches_waiting) > 0
+      - alert: ArbiterSwitchesQueued
+        expr: max(ha_switches_queued) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} group(s) wait for their turn to switch"
           description: "So many primaries are lost that groups switch in turn, by priority. Ask 'hactl status'."
           runbook_url: "docs/troubleshooting.md#switches_queued"
-      - alert: ArbiterTwoWriters
+      - alert: ArbiterSplitBrain
         expr: sum by (group) (ha_server_writable) > 1
         for: 5s
         labels: {severity: critical}
@@ -113,7 +113,7 @@ groups:
           summary: "{{ $labels.member }} of {{ $labels.group }} is down"
           description: "Its server doesn't answer its agent, or its agent isn't heard. Ask 'hactl status'."
           runbook_url: "docs/troubleshooting.md#server_down"
-      - alert: ArbiterServerIll
+      - alert: ArbiterServerUnhealthy
         expr: max by (group, member, state) (ha_server_state{state=~"hung|rejecting|unknown"}) == 1 unless on (group, member) ha_member_downtime == 1
         for: 30s
         labels: {severity: warning}
@@ -121,7 +121,7 @@ groups:
           summary: "{{ $labels.member }} of {{ $labels.group }} is {{ $labels.state }}"
           description: "hung: it doesn't answer, its disk may hang. rejecting: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
           runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
-      - alert: ArbiterReplicaDoesntReceive
+      - alert: ArbiterReplicationStopped
         expr: ha_replication_receiving == 0 and on (group, member) ha_server_writable == 0 and on (group, member) ha_server_state{state="running"} == 1 unless on (group, member) ha_member_downtime == 1
         for: 1m
         labels: {severity: warning}
@@ -129,7 +129,7 @@ groups:
           summary: "{{ $labels.member }} of {{ $labels.group }} receives nothing"
           description: "It runs, takes no writes, and has no input from a source. Ask 'hactl why {{ $labels.group }}'."
           runbook_url: "docs/troubleshooting.md#replication_receiver_stopped"
-      - alert: ArbiterReplicaLags
+      - alert: ArbiterReplicationLagHigh
         expr: ha_replication_lag_seconds > 30 unless on (group, member) ha_member_downtime == 1
         for: 1m
         labels: {severity: warning}
@@ -137,7 +137,7 @@ groups:
           summary: "{{ $labels.member }} of {{ $labels.group }} is {{ $value }} s behind"
           description: "What a replica hasn't applied delays its promotion. See what its server does."
           runbook_url: "docs/troubleshooting.md#replication_lag_high"
-      - alert: ArbiterProblems
+      - alert: ArbiterAgentProblems
         expr: max by (group, member, code) (ha_agent_problems{severity!="info"}) > 0 unless on (group, member) ha_member_downtime == 1
         for: 1m
         labels: {severity: warning}
@@ -155,7 +155,7 @@ groups:
           summary: "Critical problem {{ $labels.code }}{{ if $labels.group }} in {{ $labels.group }}{{ end }}"
           description: "Run 'hactl status' for the message and 'hactl explain {{ $labels.code }}' for the fix."
           runbook_url: "docs/troubleshooting.md#troubleshooting"
-      - alert: ArbiterAgentCutOff
+      - alert: ArbiterAgentDisconnected
         expr: ha_agent_masters_connected < 2
         for: 30s
         labels: {severity: warning}
@@ -163,8 +163,8 @@ groups:
           summary: "Agent {{ $labels.instance }} reaches {{ $value }} master(s)"
           description: "Fewer than two: with none, its server is fenced when its permission ends."
           runbook_url: "docs/troubleshooting.md#two-sites-dont-hear-each-other-a-third-hears-both"
-      - alert: ArbiterHeartbeatsRefused
-        expr: increase(ha_heartbeats_refused_total[1m]) > 0
+      - alert: ArbiterHeartbeatsRejected
+        expr: increase(ha_heartbeats_rejected_total[1m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Master {{ $labels.instance }} refuses heartbeats"
@@ -256,7 +256,7 @@ groups:
           summary: "What is left of {{ $labels.group }} can't hold its clients"
           description: "A part of them is sent elsewhere than they would go, or it is overloaded. 'hactl endpoint show {{ $labels.group }}' tells the shares."
           runbook_url: "docs/troubleshooting.md#endpoint_capacity_exceeded"
-      - alert: ArbiterCertificateEnds
+      - alert: ArbiterCertificateExpiring
         expr: ha_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: critical}
         annotations:
@@ -271,8 +271,8 @@ groups:
           summary: "{{ $labels.instance }} can't use its TLS files as they are now"
           description: "It goes on with those that it read before; its log says what is wrong."
           runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
-      - alert: ArbiterRefusals
-        expr: sum by (instance, port, reason) (increase(ha_refused_total[5m])) > 10
+      - alert: ArbiterRequestsRejected
+        expr: sum by (instance, port, reason) (increase(ha_requests_rejected_total[5m])) > 10
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses what comes to its port {{ $labels.port }}: {{ $labels.reason }}"

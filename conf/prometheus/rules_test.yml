@@ -2,28 +2,28 @@
 rule_files: [rules.yml]
 evaluation_interval: 10s
 tests:
-  - name: ArbiterWithoutLeader fires
+  - name: ArbiterNoLeader fires
     interval: 10s
     input_series:
       - {series: 'ha_master_leader{instance="m1"}', values: '0x30'}
       - {series: 'ha_master_leader{instance="m2"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterWithoutLeader
+        alertname: ArbiterNoLeader
         exp_alerts:
           - exp_labels: {severity: "critical"}
             exp_annotations:
               summary: "No master leads, or two say so"
               description: "0 masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
               runbook_url: "docs/troubleshooting.md#no-master-answers"
-  - name: ArbiterWithoutLeader is quiet
+  - name: ArbiterNoLeader is quiet
     interval: 10s
     input_series:
       - {series: 'ha_master_leader{instance="m1"}', values: '1x30'}
       - {series: 'ha_master_leader{instance="m2"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterWithoutLeader
+        alertname: ArbiterNoLeader
         exp_alerts: []
   - name: ArbiterMasterDown fires
     interval: 10s
@@ -67,26 +67,26 @@ tests:
       - eval_time: 4m
         alertname: ArbiterAgentDown
         exp_alerts: []
-  - name: ArbiterMembersUnheard fires
+  - name: ArbiterMembersUnreachable fires
     interval: 10s
     input_series:
-      - {series: 'ha_members_unheard{instance="m1"}', values: '2x30'}
+      - {series: 'ha_members_unreachable{instance="m1"}', values: '2x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterMembersUnheard
+        alertname: ArbiterMembersUnreachable
         exp_alerts:
           - exp_labels: {severity: "warning"}
             exp_annotations:
               summary: "The leader doesn't hear 2 member(s)"
               description: "Their agents are silent or cut off from the leader. Ask 'hactl status'."
               runbook_url: "docs/troubleshooting.md#agent_unreachable"
-  - name: ArbiterMembersUnheard is quiet
+  - name: ArbiterMembersUnreachable is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_members_unheard{instance="m1"}', values: '0x30'}
+      - {series: 'ha_members_unreachable{instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterMembersUnheard
+        alertname: ArbiterMembersUnreachable
         exp_alerts: []
   - name: ArbiterGroupWithoutPrimary fires
     interval: 10s
@@ -151,26 +151,26 @@ tests:
       - eval_time: 2m
         alertname: ArbiterGroupSwitched
         exp_alerts: []
-  - name: ArbiterGroupGoesToAndFro fires
+  - name: ArbiterGroupFlapping fires
     interval: 10s
     input_series:
       - {series: 'ha_group_epoch{group="shop", instance="m1"}', values: '1x4 2x4 3x4 4x18'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterGroupGoesToAndFro
+        alertname: ArbiterGroupFlapping
         exp_alerts:
           - exp_labels: {group: "shop", severity: "warning"}
             exp_annotations:
               summary: "shop goes to and fro"
               description: "It was switched 3 times within 15 minutes. See 'hactl log shop'."
               runbook_url: "docs/troubleshooting.md#failover_cooldown"
-  - name: ArbiterGroupGoesToAndFro is quiet
+  - name: ArbiterGroupFlapping is quiet
     interval: 10s
     input_series:
       - {series: 'ha_group_epoch{group="shop", instance="m1"}', values: '1x4 2x4 3x22'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterGroupGoesToAndFro
+        alertname: ArbiterGroupFlapping
         exp_alerts: []
   - name: ArbiterCannotFailOver fires
     interval: 10s
@@ -217,7 +217,7 @@ tests:
   - name: ArbiterMassFailure fires
     interval: 10s
     input_series:
-      - {series: 'ha_leader_doubts{instance="m1"}', values: '1x30'}
+      - {series: 'ha_mass_failure_suspected{instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterMassFailure
@@ -230,54 +230,54 @@ tests:
   - name: ArbiterMassFailure is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_leader_doubts{instance="m1"}', values: '0x30'}
+      - {series: 'ha_mass_failure_suspected{instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
         alertname: ArbiterMassFailure
         exp_alerts: []
-  - name: ArbiterSwitchesWait fires
+  - name: ArbiterSwitchesQueued fires
     interval: 10s
     input_series:
-      - {series: 'ha_switches_waiting{instance="m1"}', values: '7x30'}
+      - {series: 'ha_switches_queued{instance="m1"}', values: '7x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterSwitchesWait
+        alertname: ArbiterSwitchesQueued
         exp_alerts:
           - exp_labels: {severity: "warning"}
             exp_annotations:
               summary: "7 group(s) wait for their turn to switch"
               description: "So many primaries are lost that groups switch in turn, by priority. Ask 'hactl status'."
               runbook_url: "docs/troubleshooting.md#switches_queued"
-  - name: ArbiterSwitchesWait is quiet
+  - name: ArbiterSwitchesQueued is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_switches_waiting{instance="m1"}', values: '0x30'}
+      - {series: 'ha_switches_queued{instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterSwitchesWait
+        alertname: ArbiterSwitchesQueued
         exp_alerts: []
-  - name: ArbiterTwoWriters fires
+  - name: ArbiterSplitBrain fires
     interval: 10s
     input_series:
       - {series: 'ha_server_writable{group="shop", member="a"}', values: '1x30'}
       - {series: 'ha_server_writable{group="shop", member="b"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterTwoWriters
+        alertname: ArbiterSplitBrain
         exp_alerts:
           - exp_labels: {group: "shop", severity: "critical"}
             exp_annotations:
               summary: "2 servers of shop take writes"
               description: "Only one may. Ask 'hactl status' at once."
               runbook_url: "docs/troubleshooting.md#split_brain"
-  - name: ArbiterTwoWriters is quiet
+  - name: ArbiterSplitBrain is quiet
     interval: 10s
     input_series:
       - {series: 'ha_server_writable{group="shop", member="a"}', values: '1x30'}
       - {series: 'ha_server_writable{group="shop", member="b"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterTwoWriters
+        alertname: ArbiterSplitBrain
         exp_alerts: []
   - name: ArbiterMemberDown fires
     interval: 10s
@@ -300,28 +300,28 @@ tests:
       - eval_time: 4m
         alertname: ArbiterMemberDown
         exp_alerts: []
-  - name: ArbiterServerIll fires
+  - name: ArbiterServerUnhealthy fires
     interval: 10s
     input_series:
       - {series: 'ha_server_state{group="shop", member="b", state="rejecting", instance="db2"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterServerIll
+        alertname: ArbiterServerUnhealthy
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", state: "rejecting", severity: "warning"}
             exp_annotations:
               summary: "b of shop is rejecting"
               description: "hung: it doesn't answer, its disk may hang. rejecting: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
               runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
-  - name: ArbiterServerIll is quiet
+  - name: ArbiterServerUnhealthy is quiet
     interval: 10s
     input_series:
       - {series: 'ha_server_state{group="shop", member="b", state="running", instance="db2"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterServerIll
+        alertname: ArbiterServerUnhealthy
         exp_alerts: []
-  - name: ArbiterReplicaDoesntReceive fires
+  - name: ArbiterReplicationStopped fires
     interval: 10s
     input_series:
       - {series: 'ha_replication_receiving{group="shop", member="b"}', values: '0x30'}
@@ -329,14 +329,14 @@ tests:
       - {series: 'ha_server_state{group="shop", member="b", state="running"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterReplicaDoesntReceive
+        alertname: ArbiterReplicationStopped
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", severity: "warning"}
             exp_annotations:
               summary: "b of shop receives nothing"
               description: "It runs, takes no writes, and has no input from a source. Ask 'hactl why shop'."
               runbook_url: "docs/troubleshooting.md#replication_receiver_stopped"
-  - name: ArbiterReplicaDoesntReceive is quiet
+  - name: ArbiterReplicationStopped is quiet
     interval: 10s
     input_series:
       - {series: 'ha_replication_receiving{group="shop", member="b"}', values: '0x30'}
@@ -344,49 +344,49 @@ tests:
       - {series: 'ha_server_state{group="shop", member="b", state="running"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterReplicaDoesntReceive
+        alertname: ArbiterReplicationStopped
         exp_alerts: []
-  - name: ArbiterReplicaLags fires
+  - name: ArbiterReplicationLagHigh fires
     interval: 10s
     input_series:
       - {series: 'ha_replication_lag_seconds{group="shop", member="b"}', values: '45x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterReplicaLags
+        alertname: ArbiterReplicationLagHigh
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", severity: "warning"}
             exp_annotations:
               summary: "b of shop is 45 s behind"
               description: "What a replica hasn't applied delays its promotion. See what its server does."
               runbook_url: "docs/troubleshooting.md#replication_lag_high"
-  - name: ArbiterReplicaLags is quiet
+  - name: ArbiterReplicationLagHigh is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_replication_lag_seconds{group="shop", member="b"}', values: '-1x15 20x15'}
+      - {series: 'ha_replication_lag_seconds{group="shop", member="b"}', values: '_x15 20x15'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterReplicaLags
+        alertname: ArbiterReplicationLagHigh
         exp_alerts: []
-  - name: ArbiterProblems fires
+  - name: ArbiterAgentProblems fires
     interval: 10s
     input_series:
       - {series: 'ha_agent_problems{group="shop", member="b", code="DISK_FULL", severity="warning"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterProblems
+        alertname: ArbiterAgentProblems
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", code: "DISK_FULL", severity: "warning"}
             exp_annotations:
               summary: "b of shop has the problem DISK_FULL"
               description: "Its agent reports it. Run 'hactl status' for the message and 'hactl explain DISK_FULL' for the fix."
               runbook_url: "docs/troubleshooting.md#troubleshooting"
-  - name: ArbiterProblems is quiet
+  - name: ArbiterAgentProblems is quiet
     interval: 10s
     input_series:
       - {series: 'ha_agent_problems{group="shop", member="b", code="MYISAM_TABLE", severity="info"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterProblems
+        alertname: ArbiterAgentProblems
         exp_alerts: []
   - name: ArbiterCriticalProblem fires
     interval: 10s
@@ -446,47 +446,47 @@ tests:
       - eval_time: 4m
         alertname: ArbiterCriticalProblem
         exp_alerts: []
-  - name: ArbiterAgentCutOff fires
+  - name: ArbiterAgentDisconnected fires
     interval: 10s
     input_series:
       - {series: 'ha_agent_masters_connected{instance="db1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterAgentCutOff
+        alertname: ArbiterAgentDisconnected
         exp_alerts:
           - exp_labels: {instance: "db1", severity: "warning"}
             exp_annotations:
               summary: "Agent db1 reaches 1 master(s)"
               description: "Fewer than two: with none, its server is fenced when its permission ends."
               runbook_url: "docs/troubleshooting.md#two-sites-dont-hear-each-other-a-third-hears-both"
-  - name: ArbiterAgentCutOff is quiet
+  - name: ArbiterAgentDisconnected is quiet
     interval: 10s
     input_series:
       - {series: 'ha_agent_masters_connected{instance="db1"}', values: '3x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterAgentCutOff
+        alertname: ArbiterAgentDisconnected
         exp_alerts: []
-  - name: ArbiterHeartbeatsRefused fires
+  - name: ArbiterHeartbeatsRejected fires
     interval: 10s
     input_series:
-      - {series: 'ha_heartbeats_refused_total{instance="m1"}', values: '0+6x30'}
+      - {series: 'ha_heartbeats_rejected_total{instance="m1"}', values: '0+6x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterHeartbeatsRefused
+        alertname: ArbiterHeartbeatsRejected
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
               summary: "Master m1 refuses heartbeats"
               description: "Two agents use one name, or one changed its address. 'hactl status' names it."
               runbook_url: "docs/troubleshooting.md#duplicate_agent"
-  - name: ArbiterHeartbeatsRefused is quiet
+  - name: ArbiterHeartbeatsRejected is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_heartbeats_refused_total{instance="m1"}', values: '6x30'}
+      - {series: 'ha_heartbeats_rejected_total{instance="m1"}', values: '6x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterHeartbeatsRefused
+        alertname: ArbiterHeartbeatsRejected
         exp_alerts: []
   - name: ArbiterHeartbeatsDropped fires
     interval: 10s
@@ -723,26 +723,26 @@ tests:
       - eval_time: 4m
         alertname: ArbiterEndpointShareLimited
         exp_alerts: []
-  - name: ArbiterCertificateEnds fires
+  - name: ArbiterCertificateExpiring fires
     interval: 10s
     input_series:
       - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '864240x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterCertificateEnds
+        alertname: ArbiterCertificateExpiring
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "critical"}
             exp_annotations:
               summary: "A certificate of m1 ends in 10d 0h 0m 0s"
               description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
               runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
-  - name: ArbiterCertificateEnds is quiet
+  - name: ArbiterCertificateExpiring is quiet
     interval: 10s
     input_series:
       - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '1300000x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterCertificateEnds
+        alertname: ArbiterCertificateExpiring
         exp_alerts: []
   - name: ArbiterCertificateFilesUnusable fires
     interval: 10s
@@ -765,26 +765,26 @@ tests:
       - eval_time: 4m
         alertname: ArbiterCertificateFilesUnusable
         exp_alerts: []
-  - name: ArbiterRefusals fires
+  - name: ArbiterRequestsRejected fires
     interval: 10s
     input_series:
-      - {series: 'ha_refused_total{instance="m1", port="admin", reason="access"}', values: '0+5x30'}
+      - {series: 'ha_requests_rejected_total{instance="m1", port="admin", reason="access"}', values: '0+5x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterRefusals
+        alertname: ArbiterRequestsRejected
         exp_alerts:
           - exp_labels: {instance: "m1", port: "admin", reason: "access", severity: "warning"}
             exp_annotations:
               summary: "m1 refuses what comes to its port admin: access"
               description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
               runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
-  - name: ArbiterRefusals is quiet
+  - name: ArbiterRequestsRejected is quiet
     interval: 10s
     input_series:
-      - {series: 'ha_refused_total{instance="m1", port="admin", reason="access"}', values: '7x30'}
+      - {series: 'ha_requests_rejected_total{instance="m1", port="admin", reason="access"}', values: '7x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterRefusals
+        alertname: ArbiterRequestsRejected
         exp_alerts: []
   - name: ArbiterMemberDown is quiet while somebody works on the member
     interval: 10s
@@ -805,30 +805,30 @@ tests:
       - eval_time: 4m
         alertname: ArbiterAgentDown
         exp_alerts: []
-  - name: ArbiterServerIll is quiet while somebody works on the member
+  - name: ArbiterServerUnhealthy is quiet while somebody works on the member
     interval: 10s
     input_series:
       - {series: 'ha_server_state{group="shop", member="b", state="hung"}', values: '1x30'}
       - {series: 'ha_member_downtime{group="shop", member="b", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterServerIll
+        alertname: ArbiterServerUnhealthy
         exp_alerts: []
-  - name: ArbiterReplicaLags is quiet while somebody works on the member
+  - name: ArbiterReplicationLagHigh is quiet while somebody works on the member
     interval: 10s
     input_series:
       - {series: 'ha_replication_lag_seconds{group="shop", member="b"}', values: '60x30'}
       - {series: 'ha_member_downtime{group="shop", member="b", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterReplicaLags
+        alertname: ArbiterReplicationLagHigh
         exp_alerts: []
-  - name: ArbiterProblems is quiet while somebody works on the member
+  - name: ArbiterAgentProblems is quiet while somebody works on the member
     interval: 10s
     input_series:
       - {series: 'ha_agent_problems{group="shop", member="b", code="DISK_FULL", severity="warning"}', values: '1x30'}
       - {series: 'ha_member_downtime{group="shop", member="b", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
-        alertname: ArbiterProblems
+        alertname: ArbiterAgentProblems
         exp_alerts: []

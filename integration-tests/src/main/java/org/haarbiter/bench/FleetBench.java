@@ -32,9 +32,9 @@ public final class FleetBench implements Callable<Integer> {
 
     private static final int ROUNDS = 3;
     private static final String HEARTBEATS = "ha_heartbeats_total";
-    private static final String READS = "ha_question_seconds_count";
-    private static final String READ_SECONDS = "ha_question_seconds_sum";
-    private static final String FAST_READS = "ha_question_seconds_bucket{le=\"0.005\",}";
+    private static final String READS = "ha_admin_read_duration_seconds_count";
+    private static final String READ_SECONDS = "ha_admin_read_duration_seconds_sum";
+    private static final String FAST_READS = "ha_admin_read_duration_seconds_bucket{le=\"0.005\",}";
 
     /** No part of a second, so that kills fall into every part of a picture. */
     private static final int KILL_GAP_MILLIS = 370;

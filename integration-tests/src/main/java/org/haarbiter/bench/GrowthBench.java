@@ -87,7 +87,7 @@ public final class GrowthBench implements Callable<Integer> {
         double[] dnsMillis = new double[runs];
         double[] statusMillis = new double[runs];
         double[] explainMillis = new double[runs];
-        double logBytes = -fleet.metric(1, "ha_log_bytes_total");
+        double logBytes = -fleet.metric(1, "ha_raft_applied_bytes_total");
         for (int run = 0; run < runs; run++) {
             int group = run * 37 % fleet.groups;
             String name = FakeAgent.name(group);
@@ -103,7 +103,7 @@ public final class GrowthBench implements Callable<Integer> {
             explainMillis[run] = timeGet(fleet, "/v1/groups/" + name + "/why");
             statusMillis[run] = timeGet(fleet, "/v1/status");
         }
-        logBytes += fleet.metric(1, "ha_log_bytes_total");
+        logBytes += fleet.metric(1, "ha_raft_applied_bytes_total");
         add(
                 "a kill until another member is open, ms",
                 Distribution.of(writableMillis).median());

@@ -298,7 +298,7 @@ final class MemoryArbiter implements AutoCloseable {
         Double count = registry == null
                 ? null
                 : registry.getSampleValue(
-                        "ha_refused_total", new String[] {"port", "reason"}, new String[] {port, reason});
+                        "ha_requests_rejected_total", new String[] {"port", "reason"}, new String[] {port, reason});
         return count == null ? 0 : count;
     }
 

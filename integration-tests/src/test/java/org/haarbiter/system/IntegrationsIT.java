@@ -107,7 +107,7 @@ class IntegrationsIT {
         prometheus.awaitValue("max(ha_group_writable)", writable -> writable == 1);
         prometheus.awaitValue("max(ha_group_candidates)", candidates -> candidates == MEMBERS - 1);
         prometheus.awaitValue(
-                "max(ha_permission_seconds)",
+                "max(ha_lease_remaining_seconds)",
                 seconds -> seconds > 0 && seconds * 1_000 <= TestClusterSpec.LONG_LEASE_MILLIS);
         prometheus.awaitHealthyRules();
     }
@@ -312,7 +312,7 @@ class IntegrationsIT {
         HostPort survivorDns = cluster.masterDnsAddresses().get(names.indexOf(survivor));
         awaitStaleState(survivorDns);
         assertThat(DnsQuery.query(survivorDns, cluster.writeName(), "A")).containsExactly(primary);
-        prometheus.awaitAlert("/sms", "ArbiterWithoutLeader");
+        prometheus.awaitAlert("/sms", "ArbiterNoLeader");
 
         // It comes back alone: what it has on its disk may be old, and nobody can tell it.
         ChildProcess restarted = cluster.master(survivor);

@@ -448,7 +448,7 @@ public final class AgentLoop implements AutoCloseable {
             Observation observation = after;
             stepCounts
                     .computeIfAbsent(
-                            new StepCount(step.getClass().getSimpleName(), problem == null ? "done" : "failed"),
+                            new StepCount(step.getClass().getSimpleName(), problem == null ? "succeeded" : "failed"),
                             key -> new LongAdder())
                     .increment();
             post(() -> {

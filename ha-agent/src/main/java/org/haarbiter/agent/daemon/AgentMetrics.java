@@ -49,22 +49,22 @@ final class AgentMetrics extends Collector {
                 "ha_replication_receiving",
                 "1 where input from the source is running; 0 on a primary",
                 report.receiving() ? 1 : 0));
-        families.add(gauge(
+        families.add(gaugeIfKnown(
                 report,
                 "ha_replication_lag_seconds",
-                "how far the replica is behind; -1 where unknown",
-                report.lagMillis() < 0 ? -1 : report.lagMillis() / 1e3));
+                "replication lag of the replica; absent while unknown",
+                report.lagMillis() / 1e3));
         families.add(gauge(
                 report,
-                "ha_permission_seconds",
+                "ha_lease_remaining_seconds",
                 "how long the server may go on taking writes without a further answer; 0 where it may not",
                 node.loop().leaseRemainingNanos() / 1e9));
-        families.add(gauge(
+        families.add(gaugeIfKnown(
                 report,
-                "ha_acknowledgers",
-                "replicas that acknowledge commits now; -1 where unknown",
+                "ha_sync_replicas",
+                "number of attached sync replicas; absent while unknown",
                 report.syncReplicas()));
-        families.add(gauge(report, "ha_accepted_epoch", "epoch of the newest goal that was accepted", (double)
+        families.add(gauge(report, "ha_agent_accepted_epoch", "epoch of the newest goal that was accepted", (double)
                 report.acceptedEpoch()));
         families.add(problems(report));
         CounterMetricFamily steps = new CounterMetricFamily(
@@ -96,6 +96,11 @@ final class AgentMetrics extends Collector {
                         Collectors.counting()))
                 .forEach((labels, count) -> family.addMetric(labels, count.doubleValue()));
         return family;
+    }
+
+    /** A gauge that has no series while its value is unknown, which the report marks with a negative number. */
+    private static GaugeMetricFamily gaugeIfKnown(MemberReport report, String name, String help, double value) {
+        return value < 0 ? new GaugeMetricFamily(name, help, LABELS) : gauge(report, name, help, value);
     }
 
     private static GaugeMetricFamily gauge(MemberReport report, String name, String help, double value) {

@@ -22,8 +22,8 @@ public final class RejectionMetrics extends Collector {
     @Override
     public List<MetricFamilySamples> collect() {
         CounterMetricFamily rejected = new CounterMetricFamily(
-                "ha_refused",
-                "what the ports refused (of masters agents, raft, sentinel and admin; of agents agents, metrics, health and copies): connections (too many), rate (too much in a short time), protocol (malformed, too long, no or a wrong certificate), access (who asks isn't known or may not do that)",
+                "ha_requests_rejected",
+                "what the ports refused (of masters agents, raft, sentinel and admin; of agents agents, metrics, health and backup): connections (too many), rate (too much in a short time), protocol (malformed, too long, no or a wrong certificate), access (who asks isn't known or may not do that)",
                 List.of("port", "reason"));
         for (ConnectionLimits port : ports.get()) {
             for (Map.Entry<String, Long> count : port.rejections().entrySet()) {

@@ -41,12 +41,12 @@ final class DnsServerCollector extends Collector {
         unanswered.addMetric(List.of("connections"), (double) counts.dropped().tcpRejected());
         CounterMetricFamily transfers = new CounterMetricFamily(
                 "ha_dns_transfers",
-                "transfers of the zone: full, incremental, failed, refused, bad-signature",
+                "transfers of the zone: full, incremental, failed, denied, bad-signature",
                 List.of("kind"));
         transfers.addMetric(List.of("full"), (double) counts.transfers().full());
         transfers.addMetric(List.of("incremental"), (double) counts.transfers().incremental());
         transfers.addMetric(List.of("failed"), (double) counts.transfers().failed());
-        transfers.addMetric(List.of("refused"), (double) counts.transfers().rejected());
+        transfers.addMetric(List.of("denied"), (double) counts.transfers().rejected());
         transfers.addMetric(List.of("bad-signature"), (double) counts.badSignatures());
         GaugeMetricFamily serial = new GaugeMetricFamily(
                 "ha_dns_serial",

@@ -112,12 +112,12 @@ final class MasterMetrics {
                 .labelNames("server")
                 .register(registry);
         auditEvents = Counter.build(
-                        "ha_switches_total",
+                        "ha_audit_events_total",
                         "entries of the switch log that this master committed as leader since its start")
                 .labelNames("group", "kind")
                 .register(registry);
         rejectedHeartbeats = Counter.build(
-                        "ha_heartbeats_refused_total",
+                        "ha_heartbeats_rejected_total",
                         "heartbeats that weren't believed: two agents with one name, a changed address")
                 .register(registry);
         endpointHealthy = Gauge.build(
@@ -136,21 +136,21 @@ final class MasterMetrics {
         heartbeats = Counter.build("ha_heartbeats_total", "heartbeats that this master has read")
                 .register(registry);
         logBytes = Counter.build(
-                        "ha_log_bytes_total",
+                        "ha_raft_applied_bytes_total",
                         "bytes of the Raft log's entries that this master has applied since its start")
                 .register(registry);
         unreachableMembers = Gauge.build(
-                        "ha_members_unheard", "members of adopted groups that the leader doesn't hear; 0 on others")
+                        "ha_members_unreachable", "members of adopted groups that the leader doesn't hear; 0 on others")
                 .register(registry);
         massFailureSuspected = Gauge.build(
-                        "ha_leader_doubts",
+                        "ha_mass_failure_suspected",
                         "1 while so many primaries are silent at once that the leader suspects itself, otherwise 0")
                 .register(registry);
         queuedSwitches = Gauge.build(
-                        "ha_switches_waiting", "groups that wait for their turn to switch; 0 but on the leader")
+                        "ha_switches_queued", "groups that wait for their turn to switch; 0 but on the leader")
                 .register(registry);
         adminReadDuration = Histogram.build(
-                        "ha_question_seconds",
+                        "ha_admin_read_duration_seconds",
                         "how long questions of hactl, the console and other observers held the thread that decides, each time")
                 .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.1)
                 .register(registry);

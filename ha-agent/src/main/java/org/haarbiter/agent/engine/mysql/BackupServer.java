@@ -50,7 +50,7 @@ final class BackupServer implements AutoCloseable {
     private final RebuildCoordinator rebuilds;
     private final MysqlSettings settings;
     private final @Nullable TlsContext tls;
-    private final ConnectionLimits limits = new ConnectionLimits("copies", MAX_CLIENTS, MAX_CLIENTS_PER_ADDRESS);
+    private final ConnectionLimits limits = new ConnectionLimits("backup", MAX_CLIENTS, MAX_CLIENTS_PER_ADDRESS);
     private final ExecutorService executor = Executors.newCachedThreadPool(task -> {
         Thread thread = new Thread(task, "copy");
         thread.setDaemon(true);
