@@ -103,7 +103,7 @@ final class LocalServer {
             if (current.hasClosedInheritedListener()) {
                 throw new ConnectException("process " + current.pid() + " no longer listens at " + settings.socket());
             }
-        } else if (locator.listensWithoutServer()) {
+        } else if (locator.listensWithoutServer(current == null || current.hasFullyExited() ? -1 : current.pid())) {
             throw new ConnectException("another process listens at " + settings.socket()
                     + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
         }
