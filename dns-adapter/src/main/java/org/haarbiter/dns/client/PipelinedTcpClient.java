@@ -67,7 +67,8 @@ final class PipelinedTcpClient {
             } catch (EOFException e) {
                 // RFC 7766 6.2.4: a server may close a connection when it likes.
                 if (!retry || replyCount == before) {
-                    failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection was closed without an answer");
+                    failure = new DnsReply(
+                            DnsReply.Kind.NO_RESPONSE, null, "the connection was closed without an answer");
                 }
             } catch (ConnectException | NoRouteToHostException e) {
                 failure = new DnsReply(

@@ -290,7 +290,8 @@ final class UpdateBatch {
     }
 
     private PublishOutcome uncertainOutcome(DnsReply reply, long elapsedNanos) {
-        String timeoutText = reply.kind() == DnsReply.Kind.NO_RESPONSE ? " within " + elapsedNanos / 1_000_000 + " ms" : "";
+        String timeoutText =
+                reply.kind() == DnsReply.Kind.NO_RESPONSE ? " within " + elapsedNanos / 1_000_000 + " ms" : "";
         return new PublishOutcome(
                 Result.UNKNOWN,
                 interpreter.outcome(reply).detail() + timeoutText

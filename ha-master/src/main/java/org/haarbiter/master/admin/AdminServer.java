@@ -199,7 +199,8 @@ public final class AdminServer implements AutoCloseable {
             return errorReply(request, e);
         } catch (RuntimeException | IOException e) {
             LOG.error("{} {}", request.method(), request.uri(), e);
-            return errorReply(request, new AdminException(Kind.INTERNAL_ERROR, "a fault in the master, see its log: " + e));
+            return errorReply(
+                    request, new AdminException(Kind.INTERNAL_ERROR, "a fault in the master, see its log: " + e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return errorReply(request, new AdminException(Kind.INTERNAL_ERROR, "this master is stopping"));

@@ -53,7 +53,9 @@ final class MemberViewBuilder {
                 (recorded == null ? report.address() : recorded.address()).toString(),
                 report.version(),
                 role,
-                fresh ? Views.label(report.state()) : unattached != null ? Views.label(unattached.state()) : "unreachable",
+                fresh
+                        ? Views.label(report.state())
+                        : unattached != null ? Views.label(unattached.state()) : "unreachable",
                 isHealthy(role, lastReport),
                 report.detail(),
                 new MemberView.Writes(

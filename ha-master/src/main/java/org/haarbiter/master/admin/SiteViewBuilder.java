@@ -137,8 +137,8 @@ public final class SiteViewBuilder {
                 .filter(group -> group.primaryMember().site().equals(name))
                 .count();
         String actorText = Problem.withPeriod(" by " + evacuation.actor() + ": " + evacuation.reason()) + " ";
-        boolean stopped =
-                evacuation.stage() == Evacuation.Stage.STOPPED || evacuation.stage() == Evacuation.Stage.FAILBACK_STOPPED;
+        boolean stopped = evacuation.stage() == Evacuation.Stage.STOPPED
+                || evacuation.stage() == Evacuation.Stage.FAILBACK_STOPPED;
         String suffix = stopped ? ", and no further one is moved." : ".";
         return switch (evacuation.stage()) {
             case EVACUATING, STOPPED ->

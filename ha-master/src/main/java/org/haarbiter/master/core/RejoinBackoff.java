@@ -56,7 +56,9 @@ final class RejoinBackoff {
     /** True if this change counts as a return. For a member that takes a copy first, the start of the copy is its return. */
     private static boolean isRejoin(Member before, Member after) {
         boolean wasRebuilding = before.donor() != null;
-        return (before.status() == MembershipStatus.OUT_OF_SYNC && after.status() != MembershipStatus.OUT_OF_SYNC && !wasRebuilding)
+        return (before.status() == MembershipStatus.OUT_OF_SYNC
+                        && after.status() != MembershipStatus.OUT_OF_SYNC
+                        && !wasRebuilding)
                 || (!before.electable() && after.electable())
                 || (!wasRebuilding && after.donor() != null);
     }

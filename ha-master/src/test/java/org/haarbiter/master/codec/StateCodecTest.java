@@ -189,7 +189,15 @@ class StateCodecTest {
                 new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
                 new MemberEntries.RebuildStarted("g", 1, "c", null, "a", "me", "parted", details, 6),
                 new MemberEntries.RebuildStarted(
-                        "g", 1, "d", member("d", 4, MembershipStatus.OUT_OF_SYNC), "a", "me", "away before", details, 6),
+                        "g",
+                        1,
+                        "d",
+                        member("d", 4, MembershipStatus.OUT_OF_SYNC),
+                        "a",
+                        "me",
+                        "away before",
+                        details,
+                        6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),
                 new FleetEntries.Resumed("g", "me", "done", 8),
                 new FleetEntries.DowntimeStarted("g", "c", "me", "another disk", 8, 60_000),
@@ -202,7 +210,8 @@ class StateCodecTest {
                 new SwitchEntries.PreparationAborted("g", 1, "too far behind", 9),
                 new FleetEntries.MasterChanged(
                         "m4 (10.0.0.4:7101)", MasterChange.ADDED, "", "me", "m1's host is old", 9),
-                new FleetEntries.MasterChanged("m1 (10.0.0.1:7101)", MasterChange.REMOVAL_FAILED, "no quorum", "me", "old", 9),
+                new FleetEntries.MasterChanged(
+                        "m1 (10.0.0.1:7101)", MasterChange.REMOVAL_FAILED, "no quorum", "me", "old", 9),
                 new SwitchEntries.SwitchStarted(
                         "g",
                         1,

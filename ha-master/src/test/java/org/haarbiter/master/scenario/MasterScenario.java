@@ -954,7 +954,8 @@ final class MasterScenario {
     }
 
     private static String describeMember(Member member) {
-        return member.name() + " " + member.status().name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return member.name() + " "
+                + member.status().name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     private static String describePhase(Phase phase) {

@@ -36,7 +36,9 @@ class MasterScenariosTest {
             if (rule != Rule.PAUSED && !all.contains(" " + rule + " fires: ")) {
                 missing.add(rule + " fires");
             }
-            if (!Pattern.compile(" " + rule + " (blocks|skipped): ").matcher(all).find()) {
+            if (!Pattern.compile(" " + rule + " (blocks|skipped): ")
+                    .matcher(all)
+                    .find()) {
                 missing.add(rule + " blocks or is skipped");
             }
         }

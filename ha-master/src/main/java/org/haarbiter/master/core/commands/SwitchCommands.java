@@ -186,8 +186,9 @@ final class SwitchCommands {
         if (member.status() == MembershipStatus.OUT_OF_SYNC && !command.acceptDataLoss() && !lastWriter) {
             return rejectOutOfSync(command.member());
         }
-        String ineligibleReason =
-                member.status() == MembershipStatus.OUT_OF_SYNC ? null : EligibilityCheck.promotionBlocker(snapshot, member);
+        String ineligibleReason = member.status() == MembershipStatus.OUT_OF_SYNC
+                ? null
+                : EligibilityCheck.promotionBlocker(snapshot, member);
         if (ineligibleReason != null && !command.acceptDataLoss()) {
             return CommandOutcome.rejected(command.member() + " would do no good as the primary: " + ineligibleReason
                     + " (--accept-data-loss overrides)");

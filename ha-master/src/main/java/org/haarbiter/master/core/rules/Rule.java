@@ -77,8 +77,7 @@ public enum Rule {
     SWITCH_SCHEDULED(
             "A planned switch that a person has scheduled is made when its time has come, or given up where it can't be made within ten minutes of it.",
             SwitchoverInitiator::checkScheduled),
-    DECREASE_ACKS(
-            "Before commits may wait for fewer acknowledgements, the log says so.", SemiSyncRules::checkDecrease),
+    DECREASE_ACKS("Before commits may wait for fewer acknowledgements, the log says so.", SemiSyncRules::checkDecrease),
     SYNC_REPLICAS_LOST(
             "When too few are left to acknowledge, commits wait for fewer; for none only where the group's policy says so.",
             SemiSyncRules::check),

@@ -82,7 +82,9 @@ public record Evacuation(
                         entry.timestampMillis(),
                         before == null ? new TreeMap<>() : before.movedGroups());
             case STOP ->
-                before == null ? null : before.with(before.stage().avoidsSite() ? Stage.STOPPED : Stage.FAILBACK_STOPPED);
+                before == null
+                        ? null
+                        : before.with(before.stage().avoidsSite() ? Stage.STOPPED : Stage.FAILBACK_STOPPED);
             case FAILBACK -> {
                 TreeMap<String, String> movedGroups =
                         new TreeMap<>(before == null ? new TreeMap<>() : before.movedGroups());

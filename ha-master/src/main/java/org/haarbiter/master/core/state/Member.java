@@ -32,7 +32,13 @@ public record Member(
 
     Member withStatus(MembershipStatus newStatus) {
         return new Member(
-                name, site, address, serverId, electable, newStatus, newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null);
+                name,
+                site,
+                address,
+                serverId,
+                electable,
+                newStatus,
+                newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null);
     }
 
     /** This member at another address. */
