@@ -58,14 +58,14 @@ class JsonRecordReaderTest {
     @Test
     void sanitizesTerminalEscapes() throws IOException {
         ErrorView error = reader.read(
-                "{\"error\": \"fault\", \"leader\": null, \"message\": \"\\u001b[2J\\u009b1mall is\\nwell\"}",
+                "{\"error\": \"internal-error\", \"leader\": null, \"message\": \"\\u001b[2J\\u009b1mall is\\nwell\"}",
                 ErrorView.class);
         assertThat(error.message()).isEqualTo("?[2J?1mall is\nwell");
     }
 
     @Test
     void unknownFieldsAreSkippedAndMissingOnesAreErrors() throws IOException {
-        String json = "{\"error\": \"fault\", \"extra\": {\"a\": [1, {\"b\": 2}]}, \"message\": \"s\"";
+        String json = "{\"error\": \"internal-error\", \"extra\": {\"a\": [1, {\"b\": 2}]}, \"message\": \"s\"";
         assertThat(reader.read(json + ", \"leader\": null}", ErrorView.class))
                 .isEqualTo(new ErrorView("internal-error", "s", null));
         assertThatThrownBy(() -> reader.read(json + "}", ErrorView.class))

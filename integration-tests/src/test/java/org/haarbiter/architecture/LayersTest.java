@@ -26,6 +26,7 @@ class LayersTest {
                     "java.time", // to say a time that is given, never to ask for it; see below
                     "java.util",
                     "java.util.function..",
+                    "java.util.regex",
                     "java.util.stream..",
                     "org.jspecify..",
                     "org.pcollections", // sorted maps that share what they have in common
