@@ -3,10 +3,10 @@ package org.haarbiter.dns;
 import java.util.List;
 
 /**
- * The wanted names of one group in the zone.
+ * The desired DNS records of one group.
  *
- * @param group the group
- * @param epoch the epoch at which these names are wanted
+ * @param group the group name
+ * @param epoch the epoch that these records belong to
  * @param epochName relative name of the TXT record that holds the epoch, e.g. {@code _ha-epoch.orders}
  * @param names the address names; a name with no addresses must not exist
  */
@@ -17,7 +17,7 @@ public record DesiredRecords(String group, long epoch, String epochName, List<Ad
     }
 
     /**
-     * One name.
+     * One DNS name and its addresses.
      *
      * @param name relative to the zone, e.g. {@code orders-rw}
      * @param addresses IPv4 or IPv6 literals, in canonical order

@@ -6,24 +6,27 @@ import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
-/** Servers that hold a zone. Thread-safe; every call keeps to its limit and reports failures as values with a sentence. */
+/**
+ * Publishes records to the servers of a zone. Thread-safe; every call honors its timeout and reports failures as values
+ * with a message.
+ */
 public interface DnsProvider extends AutoCloseable {
 
-    /** The provider's name for people, e.g. {@code rfc2136 db.example. at 127.0.0.1:53}. */
+    /** The provider's display name, e.g. {@code rfc2136 db.example. at 127.0.0.1:53}. */
     String name();
 
     /**
-     * Replaces the records of a group's names if, and only if, the zone's epoch for the group is not newer. The message is atomic: all
-     * names and the epoch change, or nothing does. A repeated call changes nothing more.
+     * Replaces a group's records if, and only if, the zone's epoch for the group is not newer. The update is idempotent
+     * and atomic: all records and the epoch change, or nothing does.
      */
     PublishOutcome publish(DesiredRecords desired, Duration timeout);
 
     /**
-     * Publishes several groups, each by its own epoch: a problem of one group doesn't hold up the others. A provider may send them
-     * together; this default sends them one after the other.
+     * Publishes several groups, each conditional on its own epoch, so that one failing group does not block the others.
+     * A provider may batch them; this default sends them sequentially.
      *
-     * @param timeout the time limit for all groups together
-     * @return one outcome a group, in their order
+     * @param timeout the timeout for all groups together
+     * @return one outcome per group, in input order
      */
     default List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -34,14 +37,16 @@ public interface DnsProvider extends AutoCloseable {
         return outcomes;
     }
 
-    /** Asks every authoritative server of the zone for the names, side by side; one answer a server, in their order. */
+    /**
+     * Queries all authoritative servers of the zone in parallel; returns one result per server, in configured order.
+     */
     List<VerificationResult> readBack(DesiredRecords desired, Duration timeout);
 
     /**
-     * Reads back the names of several groups.
+     * Reads back the records of several groups.
      *
-     * @param timeout the time limit for all groups together
-     * @return the servers' answers about each group, in the order of the groups
+     * @param timeout the timeout for all groups together
+     * @return the per-server results of each group, in input order
      */
     default List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -53,14 +58,14 @@ public interface DnsProvider extends AutoCloseable {
     }
 
     /**
-     * Problems that will hinder publishing later, even if all names are served now. They have no subject; empty if there are
-     * none. Changes nothing.
+     * Returns problems that will affect later updates, even if all records are served now; empty if there are none. The
+     * problems have no subject. Does not modify the zone.
      */
     default List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         return List.of();
     }
 
-    /** The problem of a check by {@link #warnings} that failed for this reason, as an update would. */
+    /** Creates the problem for a {@link #warnings} check that failed for a reason that would also fail an update. */
     static Problem checkFailed(String reason) {
         return Problem.warning(
                 ProblemCode.DNS_CHECK_FAILED,

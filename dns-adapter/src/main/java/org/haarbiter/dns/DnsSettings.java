@@ -1,6 +1,6 @@
 package org.haarbiter.dns;
 
-/** The settings of one provider; they were checked when they were made. */
+/** The settings of one provider, validated on construction. */
 public interface DnsSettings {
 
     /** The zone's name. */
@@ -9,7 +9,7 @@ public interface DnsSettings {
     /**
      * Opens a provider with these settings. The caller closes it.
      *
-     * @throws org.haarbiter.common.settings.SettingsException if a file that the settings name can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if a configured file cannot be used
      */
     DnsProvider open();
 }

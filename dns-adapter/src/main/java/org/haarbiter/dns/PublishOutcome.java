@@ -1,11 +1,11 @@
 package org.haarbiter.dns;
 
 /**
- * How an update ended.
+ * The outcome of a DNS update.
  *
- * @param result the kind
- * @param detail a sentence for an operator: what the server said and what to do; empty when published
- * @param newerEpoch the epoch that the zone holds if the result is {@link Result#NEWER_EPOCH}; otherwise 0
+ * @param result the kind of outcome
+ * @param detail a message for the operator, with the server's response and the remedy; empty if published
+ * @param newerEpoch the zone's epoch if the result is {@link Result#NEWER_EPOCH}; otherwise 0
  */
 public record PublishOutcome(Result result, String detail, long newerEpoch) {
 
@@ -16,13 +16,13 @@ public record PublishOutcome(Result result, String detail, long newerEpoch) {
 
     /** The result of the update. */
     public enum Result {
-        /** The server accepted the update. Only the read-back tells whether every server shows it. */
+        /** The server accepted the update. Only the read-back confirms that every server serves it. */
         PUBLISHED,
         /** The zone holds a newer epoch: the caller has been replaced, or its log was restored. Nothing changed. */
         NEWER_EPOCH,
-        /** The server refused (key, policy, zone, clock): a retry won't succeed without an operator's help. */
+        /** The server rejected the update (key, policy, zone or clock). A retry fails until an operator intervenes. */
         REJECTED,
-        /** No verified answer came in time. The update may yet be applied; ask again. */
+        /** No verified response arrived in time. The update may still be applied; retry. */
         UNKNOWN
     }
 }

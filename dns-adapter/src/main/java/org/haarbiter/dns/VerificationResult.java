@@ -4,12 +4,12 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * The answers of one authoritative server, compared with the wanted names.
+ * The records served by one authoritative server, compared with the desired records.
  *
  * @param server the server's address and port
- * @param state the comparison with what is wanted
- * @param detail a sentence: what differs, or why the server couldn't be asked; empty if it matches
- * @param differences the differences, name by name
+ * @param state the result of the comparison
+ * @param detail describes the differences, or why the query failed; empty if the records match
+ * @param differences the differences, per name
  */
 public record VerificationResult(String server, State state, String detail, List<Difference> differences) {
     /** Copies the list. */
@@ -17,29 +17,29 @@ public record VerificationResult(String server, State state, String detail, List
         differences = List.copyOf(differences);
     }
 
-    /** Creates the reading of a server that doesn't differ, or couldn't be asked. */
+    /** Creates a result without differences, for a matching or unreachable server. */
     public VerificationResult(String server, State state, String detail) {
         this(server, state, detail, List.of());
     }
 
-    /** The reading of a server that shows the wanted names, except for these differences. */
+    /** Creates the result for a server that serves the desired records except for these differences. */
     public static VerificationResult of(String server, List<Difference> differences) {
         return new VerificationResult(
                 server, differences.isEmpty() ? State.MATCHES : State.DIFFERS, describe(differences), differences);
     }
 
-    /** All differences in one sentence; empty if there are none. */
+    /** Joins all differences into one message; empty if there are none. */
     public static String describe(List<Difference> differences) {
         return differences.stream().map(Difference::message).collect(Collectors.joining("; "));
     }
 
     /**
-     * A difference between the served and the wanted records.
+     * A difference between the served and the desired records.
      *
      * @param name the name, and the record type if the difference concerns one type
-     * @param desired the wanted value, for people; {@code none} if there must be nothing
+     * @param desired the desired value, for display; {@code none} if no record must exist
      * @param served the served value, in the same form
-     * @param remedy the remedy, if an update isn't enough; mostly empty
+     * @param remedy the remedy if an update is not enough; usually empty
      */
     public record Difference(String name, String desired, String served, String remedy) {
         /** Creates a difference that the next update repairs. */
@@ -47,19 +47,19 @@ public record VerificationResult(String server, State state, String detail, List
             this(name, desired, served, "");
         }
 
-        /** The difference as a sentence for people. */
+        /** The difference as a human-readable message. */
         public String message() {
             return name + ": " + served + " (must be " + desired + ")" + (remedy.isEmpty() ? "" : ". " + remedy);
         }
     }
 
-    /** The comparison. */
+    /** The result of the comparison. */
     public enum State {
-        /** Epoch and all names are as wanted. */
+        /** The epoch and all records match. */
         MATCHES,
-        /** The server answered with something else. */
+        /** The server returned different records. */
         DIFFERS,
-        /** The server gave no answer, or no usable one. */
+        /** The server returned no usable response. */
         UNREACHABLE
     }
 }

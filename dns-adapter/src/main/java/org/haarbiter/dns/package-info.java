@@ -1,4 +1,4 @@
-/** The DNS provider SPI: names that converge to what the log says. */
+/** The DNS provider SPI, which makes DNS records converge to the state in the Raft log. */
 @NullMarked
 package org.haarbiter.dns;
 

@@ -33,8 +33,8 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The client of the admin API. It asks the masters in turn, and goes on to the leader if a master names it. A token is sent only
- * to addresses in the settings, since any receiver could use it. For one thread.
+ * The admin API client. It tries the masters in turn and follows redirects to the leader. The token is sent only to
+ * configured addresses, because any recipient could reuse it. Not thread-safe.
  */
 final class AdminClient {
     private static final int CONNECT_TIMEOUT_MILLIS = 1_500;
@@ -43,13 +43,13 @@ final class AdminClient {
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{16,512}");
     private static final int MAX_RESPONSE_BYTES = 64 << 20;
 
-    /** A master's answer, other than one about the leadership. */
+    /** An HTTP response from a master. */
     record Response(int status, String body) {}
 
     private static final class RequestFailedException extends Exception {
         private static final long serialVersionUID = 1L;
 
-        /** True where the request may have been carried out all the same. */
+        /** Whether the request may have been executed despite the failure. */
         private final boolean sent;
 
         RequestFailedException(String message, boolean sent) {
@@ -64,13 +64,13 @@ final class AdminClient {
     private final long timeoutMillis;
     private final JsonRecordReader jsonReader = new JsonRecordReader();
 
-    /** The master that answered last; it is asked first. */
+    /** The master that responded last; it is tried first. */
     private @Nullable HostPort lastMaster;
 
     /**
-     * Reads the files that the settings name.
+     * Creates the client and reads the configured TLS and token files.
      *
-     * @throws CliException if a file can't be used
+     * @throws CliException if a file cannot be used
      */
     AdminClient(ClientConfig config, long timeoutMillis) throws CliException {
         this.masters = config.masters();
@@ -110,8 +110,8 @@ final class AdminClient {
     }
 
     /**
-     * Rejects an agent's certificate. With the stolen key of an agent on a master's host, an attacker could pose as that master and
-     * receive a token. Masters may have names of their own by their settings, so only an agent's name can be recognized.
+     * Rejects an agent's certificate. With the stolen key of an agent on a master's host, an attacker could impersonate
+     * that master and receive a token. Master names are configurable, so only agent names can be recognized.
      */
     private static @Nullable String rejectAgentCertificate(CertificateNames names) {
         return IdentityRules.DEFAULTS.isAnyAgent(names)
@@ -119,7 +119,7 @@ final class AdminClient {
                 : null;
     }
 
-    /** Whether the masters prove who they are. */
+    /** Whether the connection uses TLS, which authenticates the masters. */
     boolean isEncrypted() {
         return socketFactory != null;
     }
@@ -129,7 +129,7 @@ final class AdminClient {
         return requireSuccess(request("GET", path, ""));
     }
 
-    /** Sends a command, and returns the answer: accepted (200) or refused (409). */
+    /** Sends a command and returns the response: accepted (200) or rejected (409). */
     Response post(String path, Object body) throws CliException {
         Response response = request("POST", path, toJson(body));
         if (response.status() != 200 && response.status() != 409) {
@@ -149,7 +149,7 @@ final class AdminClient {
         }
     }
 
-    /** An object of the API as JSON. */
+    /** Serializes an API object as JSON. */
     static String toJson(Object body) throws CliException {
         try {
             return new ObjectMapper().writeValueAsString(body);
@@ -190,7 +190,7 @@ final class AdminClient {
         }
     }
 
-    /** Asks the masters in turn until there is a leader, for as long as an election may take. */
+    /** Tries the masters in turn until the leader responds, retrying for as long as an election may take. */
     private Response request(String method, String path, String body) throws CliException {
         long start = System.nanoTime();
         long graceMillis = Math.min(timeoutMillis, NO_LEADER_GRACE_MILLIS);
@@ -214,7 +214,7 @@ final class AdminClient {
                 } catch (RequestFailedException e) {
                     failures.add(e.getMessage());
                     if (e.sent && method.equals("POST")) {
-                        // Asked a second time it might be carried out twice.
+                        // A retry could execute the command twice.
                         throw new CliException(
                                 ExitCode.INCOMPLETE,
                                 "the command was sent and no answer came: " + e.getMessage()
@@ -304,7 +304,7 @@ final class AdminClient {
                 connection.setRequestProperty("X-HA-Arbiter", "1");
                 connection.setRequestProperty("Content-Type", "application/json");
                 connection.setDoOutput(true);
-                // A fixed length also keeps the JDK from sending a command again by itself when the connection breaks.
+                // A fixed length also stops the JDK from silently resending the command if the connection breaks.
                 connection.setFixedLengthStreamingMode(bytes.length);
             }
             connection.connect();
@@ -321,7 +321,7 @@ final class AdminClient {
             }
             try (in;
                     InputStream plain = "gzip".equals(connection.getContentEncoding()) ? new GZIPInputStream(in) : in) {
-                // It goes to a terminal as it is.
+                // Sanitize the body, because it may be printed to a terminal verbatim.
                 return new Response(
                         status,
                         TextSanitizer.sanitizeLines(

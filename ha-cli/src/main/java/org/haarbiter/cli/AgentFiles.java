@@ -12,7 +12,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
 
-/** The settings of the agents of imported groups, one file each: {@code DIR/GROUP/HOST-PORT/ha-agent.yaml}. */
+/** Generates one settings file per agent of the imported groups: {@code DIR/GROUP/HOST-PORT/ha-agent.yaml}. */
 final class AgentFiles {
     private static final int FIRST_AGENT_PORT = 7401;
     private static final String FILE_NAME = "ha-agent.yaml";
@@ -23,10 +23,10 @@ final class AgentFiles {
     private final List<AgentFile> files = new ArrayList<>();
 
     /**
-     * Plans the files; writes nothing.
+     * Plans the files without writing them.
      *
-     * @param masters where the masters listen for agents; empty where that isn't known
-     * @throws CliException where a file is there already, or an address can't be part of a file's name
+     * @param masters the addresses where the masters listen for agents; empty if unknown
+     * @throws CliException if a file already exists, or an address cannot be used in a file name
      */
     AgentFiles(Path directory, List<ImportedGroup> groups, List<String> masters, String profile, String site)
             throws CliException {
@@ -49,7 +49,7 @@ final class AgentFiles {
         }
     }
 
-    /** The server's address, in a form that is valid as a member's name and as a directory's name. */
+    /** Converts the server's address to a valid member name and directory name. */
     private static String memberName(HostPort server) throws CliException {
         String name = (server.host() + "-" + server.port()).replace(':', '-').replaceFirst("^-+", "");
         if (!NameSyntax.NAME.matcher(name).matches()) {
@@ -114,7 +114,7 @@ final class AgentFiles {
      *
      * @param excludedGroups the groups whose agents need no file
      * @return the paths of the written files
-     * @throws CliException if a file can't be written; the files before it then remain
+     * @throws CliException if a file cannot be written; files already written remain
      */
     List<String> write(List<String> excludedGroups) throws CliException {
         List<String> written = new ArrayList<>();

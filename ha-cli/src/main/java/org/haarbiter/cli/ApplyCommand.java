@@ -58,7 +58,7 @@ final class ApplyCommand extends AwaitSwitchCommand {
             if (Files.size(path) > MAX_BYTES) {
                 throw invalidPlan("larger than " + MAX_BYTES + " bytes");
             }
-            // JSON is YAML.
+            // The YAML parser also reads JSON.
             Object parsed = new Load(LoadSettings.builder().build())
                     .loadFromString(Files.readString(path, StandardCharsets.UTF_8));
             if (parsed instanceof Map<?, ?> plan) {

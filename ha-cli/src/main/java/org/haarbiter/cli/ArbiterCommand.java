@@ -2,7 +2,7 @@ package org.haarbiter.cli;
 
 import java.io.IOException;
 
-/** The base class of the commands that ask the masters. */
+/** The base class of commands that contact the masters. */
 abstract class ArbiterCommand extends HactlCommand {
 
     @Override
@@ -13,7 +13,7 @@ abstract class ArbiterCommand extends HactlCommand {
         return needsMasters() ? run(hactl().clusters()) : runWithoutMasters();
     }
 
-    /** Whether the masters are asked at all, with these options. */
+    /** Whether the command contacts the masters, given its options. */
     boolean needsMasters() {
         return true;
     }
@@ -28,7 +28,7 @@ abstract class ArbiterCommand extends HactlCommand {
         return false;
     }
 
-    /** Runs the command in the cluster that it is for. A command that is about several clusters does something else. */
+    /** Runs the command against its target cluster. Multi-cluster commands override this. */
     int run(Clusters clusters) throws CliException {
         return run(clusters.client(groupArgument()));
     }
@@ -37,8 +37,8 @@ abstract class ArbiterCommand extends HactlCommand {
     abstract int run(AdminClient client) throws CliException;
 
     /**
-     * Fetches a view and prints it: as the API's own answer if JSON was asked for, otherwise with the printer. Without a leader, it
-     * prints one master's local view, and the exit code says so.
+     * Fetches a view and prints it: the raw API response for machine output, otherwise through the printer. Without a
+     * leader, it prints one master's local view, and the exit code indicates that.
      */
     final <T> int show(AdminClient client, String path, Class<T> type, Printer<T> printer) throws CliException {
         FetchResult view = fetch(client, path);
@@ -67,7 +67,7 @@ abstract class ArbiterCommand extends HactlCommand {
         }
     }
 
-    /** Writes a record for people. */
+    /** Prints a view in human-readable form. */
     @FunctionalInterface
     interface Printer<T> {
         /** Writes the view. */

@@ -13,7 +13,7 @@ import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
 import picocli.CommandLine.Option;
 
-/** A manual act that begins a switch of some group, and may wait for its end. */
+/** A command that starts a switch and can wait for it to complete. */
 abstract class AwaitSwitchCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 100;
 
@@ -33,11 +33,11 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     private int waitTimeoutSeconds;
 
     /**
-     * Begins the switch and follows it.
+     * Starts the switch and, unless disabled, waits for it.
      *
-     * @param member the member that is meant; empty where the arbiter shall choose
-     * @param command the act to send
-     * @param isExpectedPrimary tests whether the new primary is the right one; it gets the old primary and the new one
+     * @param member the member given on the command line; empty to let the arbiter choose
+     * @param command the command to send
+     * @param isExpectedPrimary given the old and the new primary, tests whether the new one is as expected
      */
     final int runSwitch(
             AdminClient client,
@@ -152,7 +152,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     }
 
     private static boolean isComplete(GroupView view, long epoch) {
-        // One that was given up while it was prepared has left the epoch as it was.
+        // A switch that was aborted during preparation leaves the epoch unchanged.
         return view.epoch() >= epoch - 1
                 && view.phase().equals("steady")
                 && !view.dns().state().equals("pending");

@@ -56,7 +56,7 @@ final class CheckCommand extends ArbiterCommand {
                             + " that grants what is missing, disk, ports, masters, certificates. Needs ha-agent there.")
     private @Nullable Path agentConfig;
 
-    /** The paths at which ha-agent is looked for. In a checkout it lies beside this hactl, whose launcher names the place. */
+    /** The paths to search for ha-agent. In a checkout it is next to hactl, whose launcher sets the home directory. */
     private static List<Path> agentPaths() {
         List<Path> paths = new ArrayList<>();
         String home = System.getProperty("org.haarbiter.home");

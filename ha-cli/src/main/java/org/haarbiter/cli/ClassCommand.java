@@ -25,7 +25,7 @@ final class ClassCommand extends ParentCommand {
 
     private static final String NAME = "The class, and its name in the DNS, relative to the zone.";
 
-    /** The rule for which members a name leads to. Picocli ensures that exactly one option is given. */
+    /** The rule for which members the name resolves to. Picocli ensures that exactly one option is given. */
     static final class Rule {
         @Option(
                 names = "--follow",

@@ -25,8 +25,8 @@ import org.haarbiter.common.api.WhyView;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs read-only commands against a built-in answer, and prints nothing. {@code archive-classes.sh} has the JVM record the classes
- * that they load.
+ * Runs read-only commands against a canned response and prints nothing, so that {@code archive-classes.sh} can record
+ * the loaded classes in a CDS archive.
  */
 final class CliCdsTrainingMain {
     private static final String CANNED_RESPONSE = """
@@ -54,7 +54,7 @@ final class CliCdsTrainingMain {
 
     private CliCdsTrainingMain() {}
 
-    /** Ends with the exit code of the first command that fails. */
+    /** Exits with the exit code of the first command that fails. */
     public static void main(String[] arguments) throws IOException {
         ObjectMapper json = new ObjectMapper();
         HttpServer master = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -96,7 +96,7 @@ final class CliCdsTrainingMain {
         };
     }
 
-    /** Adds an empty value for each field that the built-in answer leaves out. */
+    /** Adds an empty value for each field that the canned response omits. */
     private static void fillMissingFields(JsonNode node, Type type) {
         if (type instanceof ParameterizedType collection) {
             Type[] arguments = collection.getActualTypeArguments();

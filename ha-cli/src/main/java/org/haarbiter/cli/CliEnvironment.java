@@ -12,13 +12,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A command's view of the machine that it runs on.
+ * The process environment of a command.
  *
  * @param environment the environment variables
- * @param settingsFiles the settings files to look for; the first that exists counts
+ * @param settingsFiles the candidate settings files; the first that exists is used
  * @param user the operator, {@code user@host}
- * @param terminal true if standard input and output are a terminal; commands then ask questions and use colours
- * @param in the input for answers to questions
+ * @param terminal true if standard input and output are a terminal, which enables prompts and colours
+ * @param in the input for prompts
  * @param out the output for results
  * @param err the output for errors
  */
@@ -31,7 +31,7 @@ record CliEnvironment(
         PrintWriter out,
         PrintWriter err) {
 
-    /** The surroundings of this process. */
+    /** The environment of this process. */
     static CliEnvironment ofProcess() {
         Map<String, String> environment = System.getenv();
         String home = environment.getOrDefault("HOME", System.getProperty("user.home", "/"));
@@ -46,7 +46,7 @@ record CliEnvironment(
     }
 
     /**
-     * True if the descriptor is a terminal, judged by the kernel's name of the open file. The JDK console's answer to this changed
+     * Whether the descriptor is a terminal, based on its path in {@code /proc}. The JDK's console detection changed
      * between versions.
      */
     private static boolean isTerminal(int descriptor) {

@@ -1,6 +1,6 @@
 package org.haarbiter.cli;
 
-/** Ends the command with a sentence for the operator and an exit code. */
+/** Ends the command with a message for the operator and an exit code. */
 final class CliException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -11,7 +11,7 @@ final class CliException extends Exception {
         this(exitCode, message, "");
     }
 
-    /** Creates the exception with the API's own answer, which {@code -o json} prints. */
+    /** Creates the exception with the raw API response, which {@code -o json} prints. */
     CliException(int exitCode, String message, String json) {
         super(message);
         this.exitCode = exitCode;

@@ -15,14 +15,14 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The masters' addresses and the caller's credentials. Each value comes from the command line, the environment or a settings file,
- * in this order.
+ * The masters' addresses and the caller's credentials. The command line takes precedence over the environment, and the
+ * environment over the settings file.
  *
  * @param masters the masters' admin addresses
- * @param ca the authority that issues the masters' certificates; null for plain HTTP
- * @param certificate the caller's certificate; null for none
- * @param key the certificate's key; given exactly when {@code certificate} is
- * @param tokenFile a file that holds the caller's token; null for none
+ * @param ca the CA that issues the masters' certificates; null for plain HTTP
+ * @param certificate the client certificate; null for none
+ * @param key the certificate's key; set if and only if {@code certificate} is
+ * @param tokenFile a file that contains the caller's token; null for none
  */
 record ClientConfig(
         List<HostPort> masters,
@@ -31,10 +31,10 @@ record ClientConfig(
         @Nullable Path key,
         @Nullable Path tokenFile) {
 
-    /** The name of the only cluster where the settings name none. */
+    /** The name of the single cluster if the settings define no named clusters. */
     static final String UNNAMED = "";
 
-    /** The values from the command line; each is null if it wasn't given. */
+    /** The values from the command line; null if not given. */
     record Options(
             @Nullable String masters,
             @Nullable Path ca,
@@ -48,8 +48,8 @@ record ClientConfig(
     }
 
     /**
-     * The clusters that a command may be for, by name. That is one without a name, unless the file has {@code clusters} and no
-     * masters are given in another way.
+     * Resolves the configured clusters, by name. There is a single unnamed cluster, unless the file has
+     * {@code clusters} and neither the command line nor the environment specifies masters.
      */
     static SortedMap<String, ClientConfig> resolve(Options options, CliEnvironment context) throws CliException {
         SortedMap<String, ClientConfig> fileConfigs = readFile(context);
@@ -119,7 +119,10 @@ record ClientConfig(
         return new TreeMap<>(Map.of(UNNAMED, plain(List.of())));
     }
 
-    /** The file's own keys under {@link #UNNAMED}, and its clusters. These take from the former what they don't say. */
+    /**
+     * Reads the top-level keys as {@link #UNNAMED}, and the named clusters, which inherit unset values from the top
+     * level.
+     */
     static SortedMap<String, ClientConfig> from(SettingsSection root) {
         Map<String, SettingsSection> clusters = root.sectionMap("clusters");
         boolean singleCluster = !root.has("clusters") || root.has("masters");

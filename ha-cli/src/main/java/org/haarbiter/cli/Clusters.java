@@ -9,7 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.api.GroupView;
 import org.jspecify.annotations.Nullable;
 
-/** The clusters of one fleet, each a quorum of masters with groups of its own. Mostly there is only one. */
+/** The arbiter clusters of one fleet, each with its own masters and groups. Usually there is only one. */
 final class Clusters {
     private final SortedMap<String, ClientConfig> configs;
     private final String selected;
@@ -18,14 +18,14 @@ final class Clusters {
     private final Map<String, AdminClient> clients = new TreeMap<>();
 
     /**
-     * What a cluster said.
+     * The result of querying one cluster.
      *
-     * @param body its leader's answer, or one master's while it has no leader; null if there is neither
-     * @param failure why there is no leader's answer; null if there is one
+     * @param body the leader's response, or one master's local view if there is no leader; null if neither is available
+     * @param failure why the leader did not respond; null if it did
      */
     record QueryResult(@Nullable String body, @Nullable CliException failure) {}
 
-    /** The name of the chosen cluster is empty if none was chosen. */
+    /** Creates the set of clusters; {@code selected} is empty if no cluster was selected. */
     Clusters(SortedMap<String, ClientConfig> configs, String selected, int timeoutMillis, PrintWriter err) {
         this.configs = configs;
         this.selected = selected;
@@ -33,17 +33,17 @@ final class Clusters {
         this.err = err;
     }
 
-    /** The name of the cluster that {@code --cluster} has chosen; empty for none. */
+    /** The cluster selected with {@code --cluster}; empty for none. */
     String selected() {
         return selected;
     }
 
-    /** True if there are several, and none is chosen. */
+    /** Whether there are several clusters and none is selected. */
     boolean spansMultiple() {
         return selected.isEmpty() && configs.size() > 1;
     }
 
-    /** The client of a cluster whose name the option gave. */
+    /** The client of the named cluster; {@code option} is used in the error message. */
     AdminClient clientNamed(String option, String name) throws CliException {
         ClientConfig config = configs.get(name);
         if (config == null) {
@@ -63,7 +63,7 @@ final class Clusters {
         return client;
     }
 
-    /** The client of the chosen cluster, the only one, or the one that has the group. */
+    /** The client of the selected cluster, the only cluster, or the cluster that owns the group. */
     AdminClient client(@Nullable String group) throws CliException {
         if (!spansMultiple()) {
             return clientNamed("--cluster", selected.isEmpty() ? configs.firstKey() : selected);
@@ -104,7 +104,7 @@ final class Clusters {
         return new CliException(ExitCode.USAGE, reason + ": give --cluster with one of " + String.join(", ", names));
     }
 
-    /** The views of a group in the answers that have one, by cluster. */
+    /** Parses the group view from each response that has one, by cluster. */
     SortedMap<String, GroupView> groups(SortedMap<String, QueryResult> results) throws CliException {
         TreeMap<String, GroupView> views = new TreeMap<>();
         for (Map.Entry<String, QueryResult> entry : results.entrySet()) {
@@ -117,7 +117,7 @@ final class Clusters {
         return views;
     }
 
-    /** Asks all clusters at once, so that one that is lost costs its time only once. */
+    /** Queries all clusters in parallel, so that the timeouts of unreachable clusters overlap. */
     SortedMap<String, QueryResult> queryAll(String path) throws CliException {
         TreeMap<String, CompletableFuture<QueryResult>> futures = new TreeMap<>();
         for (String name : configs.keySet()) {

@@ -53,7 +53,7 @@ final class ConfirmAddressCommand extends MutatingCommand {
     private boolean yes;
 
     /**
-     * The output for machines.
+     * The machine-readable output.
      *
      * @param changes the selected changes, by group
      * @param confirmed the groups whose changes were recorded

@@ -100,7 +100,7 @@ final class DnsCommand extends ArbiterCommand {
         return "/v1/dns" + (query.isEmpty() ? "" : "?" + String.join("&", query));
     }
 
-    /** The differences between the servers' answers and the wanted names. */
+    /** The differences between the served and the desired records. */
     private static List<String> differences(DnsView view) {
         List<String> lines = new ArrayList<>();
         for (DnsView.GroupDns group : view.groups()) {

@@ -23,7 +23,7 @@ final class DowntimeCommand extends MutatingCommand {
     @ArgGroup(multiplicity = "1")
     private @Nullable DurationOptions duration;
 
-    /** The length of the downtime, or the order to end it. */
+    /** Either the duration of the downtime or the option to end it. */
     static final class DurationOptions {
         @Option(
                 names = "--for",

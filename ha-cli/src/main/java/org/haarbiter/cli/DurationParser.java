@@ -3,7 +3,7 @@ package org.haarbiter.cli;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Durations as people give them. */
+/** Parses durations such as {@code 90s} or {@code 12h}. */
 final class DurationParser {
     private static final Pattern DURATION = Pattern.compile("([0-9]{1,9})([smhd])");
 
@@ -12,7 +12,7 @@ final class DurationParser {
     /**
      * Parses a duration into milliseconds.
      *
-     * @param option the option that the value was given for
+     * @param option the option name, for the error message
      */
     static long parseMillis(String option, String duration) throws CliException {
         Matcher matcher = DURATION.matcher(duration);

@@ -208,7 +208,7 @@ final class EndpointCommand extends ParentCommand {
         }
     }
 
-    /** An order about one endpoint. */
+    /** A command for a single endpoint. */
     abstract static class SingleEndpointCommand extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
         private String name = "";
@@ -216,12 +216,12 @@ final class EndpointCommand extends ParentCommand {
         @Parameters(index = "1", paramLabel = "ENDPOINT", description = ENDPOINT)
         private String endpoint = "";
 
-        /** Builds an act about an endpoint from its parts. */
+        /** Creates an admin command for an endpoint. */
         interface CommandFactory {
             AdminCommand create(String group, String member, String actor, String reason);
         }
 
-        /** The kind of act that is sent to the masters. */
+        /** The factory for the command that is sent to the masters. */
         abstract CommandFactory commandFactory();
 
         @Override
@@ -255,7 +255,7 @@ final class EndpointCommand extends ParentCommand {
             description =
                     "Keeps an endpoint in the DNS or out of it, as it is now, whatever the checks find, until it is released.")
     static final class SetOverride extends SingleEndpointCommand {
-        /** The options that hold an endpoint in or out of the DNS. Without either, the endpoint is held as it is now. */
+        /** The options that force an endpoint into or out of DNS. Without either, its current state is kept. */
         static final class OverrideOptions {
             @Option(names = "--in", description = "In, even if it is out now.")
             private boolean in;

@@ -9,7 +9,7 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
 
-/** The file in which an operator describes a group of endpoints. Every setting and its limits: docs/endpoints.md. */
+/** Reads the file that defines an endpoint group. See docs/endpoints.md for all settings and their ranges. */
 final class EndpointFile {
     private static final int DEFAULT_TTL_SECONDS = 5;
     private static final int DEFAULT_INTERVAL_MILLIS = 2_000;
@@ -44,7 +44,7 @@ final class EndpointFile {
     /**
      * Reads the file.
      *
-     * @throws SettingsException with every mistake
+     * @throws SettingsException with all errors
      */
     static EndpointGroupSpec read(Path file) {
         return SettingsReader.file(file).read(EndpointFile::from);

@@ -2,21 +2,21 @@ package org.haarbiter.cli;
 
 /** The exit codes of {@code hactl}. The numbers are part of the interface and never change. */
 final class ExitCode {
-    /** Done. */
+    /** Success. */
     static final int OK = 0;
-    /** The arbiter refused, or the switch ended in another way than was asked for. */
+    /** The arbiter rejected the command, or the switch did not end as requested. */
     static final int REJECTED = 1;
-    /** The command line or the settings are wrong. */
+    /** The command line or the settings are invalid. */
     static final int USAGE = 2;
-    /** No master, or no Sentinel that is to be read, could be reached. */
+    /** No master could be reached, or the Sentinel to import from could not. */
     static final int UNREACHABLE = 3;
-    /** Masters answer, and there is no leader. */
+    /** Masters respond, but there is no leader. */
     static final int NO_LEADER = 4;
-    /** No such group, member, master, switch or problem code; a Sentinel has no such group. */
+    /** No such group, member, master, switch or problem code; or the Sentinel has no such group. */
     static final int NOT_FOUND = 5;
-    /** The command was sent, but wasn't known to be complete in time. */
+    /** The command was sent, but its completion was not confirmed in time. */
     static final int INCOMPLETE = 6;
-    /** The masters don't know the caller, or the caller's role is too low. */
+    /** The caller is not authenticated, or lacks the required role. */
     static final int NOT_ALLOWED = 7;
     /** {@code hactl check} found problems, and the worst is a warning. */
     static final int WARNING = 8;

@@ -39,10 +39,10 @@ final class FleetStatus {
     }
 
     /**
-     * Asks and prints. A cluster that fails doesn't hide the others.
+     * Queries and prints all clusters. A failing cluster does not hide the others.
      *
      * @param groupsOnly print all groups and nothing else
-     * @return the exit code of the first cluster that has failed
+     * @return the exit code of the first cluster that failed
      */
     static int show(Hactl hactl, Clusters clusters, boolean groupsOnly) throws CliException {
         FleetStatus fleet = new FleetStatus(hactl, clusters);
@@ -110,7 +110,7 @@ final class FleetStatus {
                         .forEach(group -> StatusCommand.printScheduled(out, group.name(), group.scheduled())));
     }
 
-    /** No cluster can notice this by itself. */
+    /** Finds groups that two clusters have adopted, which neither cluster can detect alone. */
     private List<Problem> findDuplicateAdoptions() {
         Map<String, String> owners = new TreeMap<>();
         List<Problem> problems = new ArrayList<>();

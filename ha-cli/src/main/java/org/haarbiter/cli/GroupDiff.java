@@ -12,21 +12,21 @@ import org.haarbiter.common.api.TrafficClassSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes that bring a group to its wanted settings.
+ * The changes that bring a group to its desired settings.
  *
- * @param policy the changes to the policy; a field is null if it stays
+ * @param policy the changes to the policy; a field is null if it is unchanged
  * @param upserted the classes to create or change
  * @param removed the names of the classes to remove
- * @param lines the same changes for people, one line each
+ * @param lines the same changes for display, one line each
  */
 record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<String> removed, List<Line> lines) {
 
     /**
-     * A change.
+     * One changed setting.
      *
      * @param setting such as {@code priority} or {@code class marketing}
-     * @param from the current value; empty if the setting is to be created
-     * @param to the wanted value; empty if the setting is to be removed
+     * @param from the current value; empty if the setting is added
+     * @param to the desired value; empty if the setting is removed
      */
     record Line(String setting, String from, String to) {
         @Override
@@ -38,7 +38,7 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
         }
     }
 
-    /** Computes the difference between the current and the wanted settings. */
+    /** Computes the difference between the current and the desired settings. */
     static GroupDiff of(GroupSettings current, GroupSettings desired) {
         List<Line> lines = new ArrayList<>();
         PolicyPatch currentPolicy = current.policy();

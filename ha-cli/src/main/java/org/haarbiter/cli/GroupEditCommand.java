@@ -40,7 +40,7 @@ final class GroupEditCommand extends GroupFilesCommand {
         Path file = null;
         boolean keepFile = false;
         try {
-            // By the JDK for its owner alone.
+            // The JDK creates temporary files with owner-only permissions.
             file = Files.createTempFile("hactl-", ".yaml");
             Files.writeString(file, GroupFile.toYaml(group, fetchSettings(client, group)));
             edit(file);
@@ -78,7 +78,7 @@ final class GroupEditCommand extends GroupFilesCommand {
         Map<String, String> environment = hactl().context().environment();
         String editor = environment.getOrDefault("VISUAL", environment.getOrDefault("EDITOR", DEFAULT_EDITOR));
         try {
-            // By a shell, since such a variable may hold options.
+            // Run through a shell, because the variable may include options.
             int code = new ProcessBuilder("sh", "-c", editor + " \"$1\"", "sh", file.toString())
                     .inheritIO()
                     .start()

@@ -18,8 +18,8 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files in which operators describe groups, with defaults for all groups of a file. Every key and its limits:
- * docs/configuration.md.
+ * Reads and writes the files that define group settings, with per-file defaults. See docs/configuration.md for all keys
+ * and their ranges.
  */
 final class GroupFile {
     private static final int LOWEST_PRIORITY = 9;
@@ -60,7 +60,7 @@ final class GroupFile {
      * Reads several files as one set of groups.
      *
      * @return the settings by group name
-     * @throws SettingsException with every mistake of every file; a group that appears in two files is a mistake
+     * @throws SettingsException with all errors of all files; a group that appears in two files is an error
      */
     static SortedMap<String, GroupSettings> read(List<Path> files) {
         TreeMap<String, GroupSettings> groups = new TreeMap<>();
@@ -137,7 +137,7 @@ final class GroupFile {
         return new GroupSettings(policy, section.has("traffic-classes") ? classes(section) : null);
     }
 
-    /** True if the group may have a lag limit. A limit that isn't given stays unchanged, so it may be set already. */
+    /** Whether the group may have a lag limit. An omitted limit stays unchanged, so it may already be set. */
     private static boolean mayHaveLagLimit(PolicyPatch policy) {
         Long millis = policy.maxLagMillis();
         Long transactions = policy.maxLagTransactions();

@@ -21,7 +21,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
      *
      * @param name the group
      * @param changes the differences from the files
-     * @param rejected the masters' reason for refusing a change, or a part of it; empty if they accepted it, or weren't asked
+     * @param rejected the masters' reason for rejecting a change; empty if all changes were accepted or none was sent
      */
     record GroupOutcome(String name, List<GroupDiff.Line> changes, String rejected) {}
 
@@ -29,7 +29,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
      * The result for all files.
      *
      * @param groups the result of each group, by name
-     * @param applied whether the masters were asked to change anything
+     * @param applied false for a dry run
      */
     record Outcome(List<GroupOutcome> groups, boolean applied) {}
 
@@ -83,7 +83,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         return differences;
     }
 
-    /** The current settings of a group. A group that isn't adopted has none, and counts as not found. */
+    /** Fetches the current settings of a group. A group that is not adopted has none and is reported as not found. */
     static GroupSettings fetchSettings(AdminClient client, String name) throws CliException {
         GroupSettings settings = client.read(client.get("/v1/groups/" + urlEncode(name)), GroupView.class)
                 .settings();
@@ -95,14 +95,14 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         return settings;
     }
 
-    /** Sends the changes up to the first refusal, and returns that refusal; empty if there was none. */
+    /** Sends the changes until one is rejected. Returns the rejection message, or empty if all were accepted. */
     private String apply(AdminClient client, String group, GroupDiff difference, String reason) throws CliException {
         List<AdminCommand> commands = new ArrayList<>();
         String user = hactl().context().user();
         if (!difference.policy().equals(PolicyPatch.NONE)) {
             commands.add(new AdminCommand.SetPolicy(group, difference.policy(), user, reason));
         }
-        // Those that go first: a group may have no room for both.
+        // Remove first, so that the group stays within its limit on traffic classes.
         for (String name : difference.removed()) {
             commands.add(new AdminCommand.RemoveTrafficClass(
                     group, new TrafficClassSpec(name, "", List.of(), ""), user, reason));

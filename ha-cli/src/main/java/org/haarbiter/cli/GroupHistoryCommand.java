@@ -33,8 +33,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
         long end = System.currentTimeMillis();
         boolean isCurrent = true;
         for (SwitchView switchView : log.switches()) {
-            // One that never came to its end made nobody primary; where it was given up the old one went on under its
-            // epoch.
+            // An unfinished switch produced no primary; after an aborted one, the old primary continued at its epoch.
             boolean finished = switchView.outcome().equals("completed")
                     || switchView.outcome().equals("aborted");
             if (!finished || switchView.to().isEmpty()) {

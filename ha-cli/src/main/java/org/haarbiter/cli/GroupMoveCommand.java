@@ -44,7 +44,7 @@ final class GroupMoveCommand extends MutatingCommand {
         AdminClient target = clusters.clientNamed("--to", to);
         SortedMap<String, Clusters.QueryResult> results = clusters.queryAll(path());
         for (Map.Entry<String, Clusters.QueryResult> entry : results.entrySet()) {
-            // It may have the group: two clusters must never answer its agents.
+            // A failing cluster may own the group, and two clusters must never respond to its agents.
             CliException failure = entry.getValue().failure();
             if (failure != null && failure.exitCode() != ExitCode.NOT_FOUND) {
                 throw new CliException(
@@ -137,7 +137,7 @@ final class GroupMoveCommand extends MutatingCommand {
         return setClasses(target, classes);
     }
 
-    /** Sets each class, whatever becomes of the others. Nobody keeps the DNS name of one that fails. */
+    /** Sets each class, continuing after failures. The DNS name of a class that fails is left unmanaged. */
     private int setClasses(AdminClient target, List<TrafficClassSpec> classes) throws CliException {
         int code = ExitCode.OK;
         for (TrafficClassSpec spec : classes) {
@@ -155,7 +155,7 @@ final class GroupMoveCommand extends MutatingCommand {
         return code;
     }
 
-    /** Lets the new cluster take the released group over, and waits until it is well there. */
+    /** Makes the target cluster take over the released group, and waits until the group is steady there. */
     @Override
     int run(AdminClient target) throws CliException {
         if (!fetchGroup(target).ownerCluster().isEmpty()) {
@@ -178,7 +178,7 @@ final class GroupMoveCommand extends MutatingCommand {
         return ExitCode.OK;
     }
 
-    /** Returns once the new cluster would adopt the group at once. Until then the old one keeps it. */
+    /** Waits until the target cluster could adopt the group immediately. Until then, the source cluster manages it. */
     private void awaitAdoptable(AdminClient target) throws CliException {
         RegistrationView expected = fetchGroup(target).registration();
         if (expected != null && !expected.pendingMembers().isEmpty()) {
@@ -198,7 +198,10 @@ final class GroupMoveCommand extends MutatingCommand {
         requireAccepted(dryRun, "cluster " + to);
     }
 
-    /** The names must stay the same and go on being kept, so both clusters must update one zone on other servers. */
+    /**
+     * The DNS names must stay the same and remain managed, so both clusters must update the same zone on external
+     * servers.
+     */
     private void checkDns(String from, DnsView sourceDns, DnsView targetDns) throws CliException {
         if (!sourceDns.sharesZoneWith(targetDns)) {
             throw new CliException(
@@ -231,7 +234,7 @@ final class GroupMoveCommand extends MutatingCommand {
                 client.post("/v1/plans", AdminCommandBinder.write(command)).body(), CommandResult.class);
     }
 
-    /** Sends an act to the new cluster, which must accept it. */
+    /** Sends a command to the target cluster, which must accept it. */
     private void sendToTarget(AdminClient target, AdminCommand command) throws CliException {
         requireAccepted(submit(target, command).result(), "cluster " + to);
     }

@@ -4,7 +4,7 @@ import java.util.function.BiPredicate;
 import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Parameters;
 
-/** A manual act that begins a switch of the group that is named first. */
+/** A command that starts a switch of the group given as its first parameter. */
 abstract class GroupSwitchCommand extends AwaitSwitchCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

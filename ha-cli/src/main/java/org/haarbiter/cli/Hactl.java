@@ -44,9 +44,9 @@ import picocli.CommandLine.Spec;
 public final class Hactl implements Runnable {
 
     /**
-     * The command classes, in the order of the help. A command's name is that of its class, without "Command". Picocli reads a
-     * command's annotations by reflection, which for all commands takes longer than anything else that hactl does. So only the
-     * commands named on the command line are read.
+     * The command classes, in help order. A command's name is its class name without "Command". Picocli reads
+     * annotations by reflection, and doing so for all commands would dominate hactl's run time, so only the commands
+     * named on the command line are loaded.
      */
     private static final List<Class<?>> COMMANDS = List.of(
             StatusCommand.class,
@@ -84,15 +84,15 @@ public final class Hactl implements Runnable {
             BackupCommand.class,
             CompletionCommand.class);
 
-    /** How answers are written. */
+    /** The output format. */
     enum Output {
-        /** For people. */
+        /** Human-readable text. */
         table,
-        /** The API's own answer: one JSON object. */
+        /** The raw API response: one JSON object. */
         json,
-        /** The API's own answer as YAML, one document for each object. */
+        /** The API response as YAML, one document per object. */
         yaml,
-        /** A page for a browser. */
+        /** An HTML page. */
         html
     }
 
@@ -185,7 +185,7 @@ public final class Hactl implements Runnable {
         this.context = context;
     }
 
-    /** Ends the process with the command's exit code. */
+    /** Runs one command and exits with its exit code. */
     public static void main(String[] arguments) {
         System.exit(run(CliEnvironment.ofProcess(), arguments));
     }
@@ -199,7 +199,7 @@ public final class Hactl implements Runnable {
         Hactl hactl = new Hactl(context);
         CommandLine commandLine = hactl.commandLine(requested.isEmpty() ? COMMANDS : requested);
         if (!requested.isEmpty()) {
-            // The usage and the guess at what was meant are made of all commands.
+            // The usage text and the suggestions need all commands.
             commandLine.setParameterExceptionHandler((exception, rawArgs) ->
                     new Hactl(context).commandLine(COMMANDS).execute(rawArgs));
         }
@@ -209,7 +209,7 @@ public final class Hactl implements Runnable {
         return code;
     }
 
-    /** The word that a command is called by. */
+    /** The name of a command on the command line. */
     static String commandName(Class<?> command) {
         return command.getSimpleName().replace("Command", "").toLowerCase(Locale.ROOT);
     }
@@ -240,7 +240,7 @@ public final class Hactl implements Runnable {
         return commandLine;
     }
 
-    /** Prints the mistake and the nearest correct usage. An operator who mistyped one word needn't read about all options. */
+    /** Prints the error and a short usage line, so that a typo does not produce the full list of options. */
     private int printUsageError(ParameterException exception) {
         PrintWriter err = context.err();
         CommandLine commandLine = exception.getCommandLine();
@@ -292,7 +292,7 @@ public final class Hactl implements Runnable {
         return context;
     }
 
-    /** True if answers are the API's own, and nothing else is written to standard output. */
+    /** Whether the output is machine-readable, in which case nothing else is written to standard output. */
     boolean isMachineOutput() {
         return output != Output.table;
     }
@@ -301,7 +301,7 @@ public final class Hactl implements Runnable {
         return output == Output.html;
     }
 
-    /** Prints an answer of the API in the form that was asked for. */
+    /** Prints an API response in the requested format. */
     void print(String json) throws CliException {
         if (output == Output.yaml) {
             context.out().print(YamlText.of(json));
@@ -314,7 +314,7 @@ public final class Hactl implements Runnable {
         return new TablePrinter(useColor(context) && !isMachineOutput());
     }
 
-    /** All clusters of the settings, whatever {@code --cluster} says. */
+    /** All configured clusters, regardless of {@code --cluster}. */
     Clusters clusters() throws CliException {
         String selected = cluster != null ? cluster : context.environment().getOrDefault("HA_CLUSTER", "");
         return new Clusters(
@@ -324,12 +324,12 @@ public final class Hactl implements Runnable {
                 context.err());
     }
 
-    /** The client of the only cluster, or of the chosen one. */
+    /** The client of the selected cluster, or of the only one. */
     AdminClient client() throws CliException {
         return clusters().client(null);
     }
 
-    /** The longest to wait for an answer; 100 to 3,600,000 ms. */
+    /** The response timeout; 100 to 3,600,000 ms. */
     int timeoutMillis() throws CliException {
         if (!(timeoutSeconds >= 0.1 && timeoutSeconds <= 3_600)) {
             throw new CliException(ExitCode.USAGE, "--timeout: " + timeoutSeconds + " (must be 0.1 to 3600 seconds)");

@@ -25,7 +25,7 @@ abstract class HactlCommand implements Callable<Integer> {
         return (Hactl) commandSpec.root().userObject();
     }
 
-    /** The group that the command line names, by a parameter or an option with the label GROUP; null if it names none. */
+    /** The value of the parameter or option labelled GROUP; null if none was given. */
     final @Nullable String groupArgument() {
         for (ArgSpec argument : spec == null ? List.<ArgSpec>of() : spec.args()) {
             if (argument.paramLabel().equals("GROUP")
@@ -49,7 +49,7 @@ abstract class HactlCommand implements Callable<Integer> {
     @Override
     public abstract Integer call() throws CliException;
 
-    /** The masters' answer to a command, accepted or refused; {@code body} is the API's own answer. */
+    /** The masters' response to a command, accepted or rejected; {@code body} is the raw API response. */
     record CommandResponse(CommandResult result, String body) {}
 
     /** Sends a command. */

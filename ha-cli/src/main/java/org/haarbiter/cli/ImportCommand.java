@@ -105,7 +105,7 @@ final class ImportCommand extends ParentCommand {
             String timingProfile = profile != null ? profile : bestProfile(groups);
             List<ImportedGroup> importable =
                     groups.stream().filter(ImportedGroup::importable).toList();
-            // Before anything is changed: a file that is in the way is found now.
+            // Detect existing files before anything is changed.
             AgentFiles agentFiles = agentsDirectory == null
                     ? null
                     : new AgentFiles(agentsDirectory, importable, fetchAgentAddresses(), timingProfile, site);
@@ -201,7 +201,7 @@ final class ImportCommand extends ParentCommand {
                     .toList();
         }
 
-        /** The one timing profile for all groups: that of the least patient group. */
+        /** The timing profile shared by all groups: the fastest that any group needs. */
         private static String bestProfile(List<ImportedGroup> groups) {
             return groups.stream()
                     .map(group -> Timing.Profile.valueOf(group.profile().toUpperCase(Locale.ROOT)))
@@ -210,7 +210,7 @@ final class ImportCommand extends ParentCommand {
                     .orElse("normal");
         }
 
-        /** The addresses at which the masters listen for agents; empty, with a warning, if they aren't known. */
+        /** The addresses at which the masters listen for agents; empty, with a warning, if they are unknown. */
         private List<String> fetchAgentAddresses() throws CliException {
             List<MasterView> known;
             try {
@@ -273,7 +273,7 @@ final class ImportCommand extends ParentCommand {
             }
         }
 
-        // For people
+        // Human-readable output
 
         private void print(SentinelImport result) {
             TablePrinter printer = hactl().printer();

@@ -16,16 +16,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * One of a Sentinel's groups, translated for the arbiter.
  *
- * @param name the group's name; the same as Sentinel's, so that clients needn't change it
- * @param primary its primary's address
+ * @param name the group name, the same as in Sentinel so that clients need no change
+ * @param primary the primary's address
  * @param members the servers, the primary first
  * @param settings Sentinel's settings for the group, each with its replacement
- * @param profile the timing profile whose silence is nearest to Sentinel's {@code down-after-milliseconds}
- * @param importable whether the group can be announced to the masters; if not, the first problem says why
- * @param registration the group as the masters are to expect it
+ * @param profile the timing profile whose heartbeat timeout is nearest to Sentinel's {@code down-after-milliseconds}
+ * @param importable whether the group can be registered; if not, the first problem gives the reason
+ * @param registration the registration to send to the masters
  * @param policy the group's policy; a null field takes its value from the masters' section {@code redis}
  * @param problems worst first
- * @param removals the commands that make each Sentinel forget the group
+ * @param removals the commands that remove the group from each Sentinel
  */
 record ImportedGroup(
         String name,
@@ -46,8 +46,8 @@ record ImportedGroup(
      *
      * @param address the server's address
      * @param role {@code primary} or {@code replica}
-     * @param state {@code up}, or Sentinel's words for what is wrong
-     * @param priority its {@code replica-priority}; 0: never promoted; null if it isn't known, as for a primary
+     * @param state {@code up}, or Sentinel's flags if the server is unhealthy
+     * @param priority its {@code replica-priority}; 0 means never promoted; null if unknown, as for a primary
      */
     record SentinelMember(
             String address,
@@ -56,11 +56,11 @@ record ImportedGroup(
             @Nullable Long priority) {}
 
     /**
-     * A setting of Sentinel.
+     * A Sentinel setting and its equivalent in the arbiter.
      *
-     * @param setting Sentinel's name for it
-     * @param value the value that the Sentinel has
-     * @param replacement the setting's replacement in the arbiter, as a sentence
+     * @param setting the name in Sentinel
+     * @param value the value in Sentinel
+     * @param replacement describes what replaces the setting in the arbiter
      */
     record SettingMapping(String setting, String value, String replacement) {}
 
@@ -73,7 +73,7 @@ record ImportedGroup(
     }
 
     /**
-     * Translates a group that a Sentinel watches.
+     * Translates a group that a Sentinel monitors.
      *
      * @param allGroups all groups of the Sentinel, including this group
      * @param queriedSentinel the Sentinel that reported the group
@@ -129,7 +129,7 @@ record ImportedGroup(
         return linkUp ? "up" : "up, without its source";
     }
 
-    /** The profile whose silence is nearest to the given time, by ratio. Of two equally near profiles, the slower one wins. */
+    /** The profile whose heartbeat timeout is nearest to the given time, by ratio. Ties go to the slower profile. */
     static Timing.Profile nearestProfile(long downAfterMillis) {
         Timing.Profile nearest = Timing.Profile.WAN;
         for (Timing.Profile profile : List.of(Timing.Profile.NORMAL, Timing.Profile.FAST)) {
@@ -191,9 +191,9 @@ record ImportedGroup(
         return settings;
     }
 
-    // What is missing or wrong
+    // Problems
 
-    /** The problems that keep the group from being announced to the masters at all. */
+    /** The problems that prevent the group from being registered. */
     private static List<Problem> blockers(SentinelMasterInfo group, List<SentinelMasterInfo> allGroups) {
         List<Problem> blockers = new ArrayList<>();
         String nameError = NameSyntax.groupNameError(group.name());
@@ -335,7 +335,7 @@ record ImportedGroup(
         return host.startsWith("127.") || host.equals("::1") || host.equals("localhost");
     }
 
-    /** The group's settings as the masters are told them, in YAML. */
+    /** The group's settings as sent to the masters, in YAML. */
     String yaml() {
         StringBuilder text = new StringBuilder();
         text.append("group: ").append(quoted(name)).append('\n');
@@ -360,7 +360,7 @@ record ImportedGroup(
         }
     }
 
-    /** Quotes a text for YAML. */
+    /** Quotes a string for YAML. */
     static String quoted(String text) {
         return "\"" + text.replace("\\", "\\\\").replace("\"", "\\\"") + "\"";
     }

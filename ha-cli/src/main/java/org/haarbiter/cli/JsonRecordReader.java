@@ -25,11 +25,11 @@ import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the records of the admin API from JSON: numbers, booleans, strings, enums, records, lists and sorted maps. Jackson's own binding
- * could do that, but spends a third of hactl's start on dates, locales and other unused types. For one thread.
+ * Reads admin API records from JSON: numbers, booleans, strings, enums, records, lists and sorted maps. Jackson's data
+ * binding would spend a third of hactl's startup time on dates, locales and other unused types. Not thread-safe.
  *
- * <p>Unknown fields are skipped. A missing field is an error: a default could hide a problem that the master has. Terminal control
- * characters are removed from texts.
+ * <p>Unknown fields are skipped. A missing field is an error, because a default could hide a problem that the master
+ * has. Terminal control characters are removed from strings.
  */
 final class JsonRecordReader {
     private record Component(int index, Type type) {}
@@ -49,7 +49,7 @@ final class JsonRecordReader {
     /**
      * Reads one object.
      *
-     * @throws IOException where the text isn't JSON, or isn't such a record
+     * @throws IOException if the text is not JSON or does not match the record type
      */
     <T> T read(String text, Class<T> type) throws IOException {
         try (JsonParser parser = jsonFactory.createParser(text)) {
@@ -103,7 +103,7 @@ final class JsonRecordReader {
             }
         }
         if (type == ProblemCode.class) {
-            // A master of a later version may know more codes. One of them must not make the whole status unreadable.
+            // A newer master may report unknown codes, which must not make the entire status unreadable.
             return ProblemCode.UNKNOWN_PROBLEM;
         }
         throw new JsonParseException(

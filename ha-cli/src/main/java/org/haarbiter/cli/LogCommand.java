@@ -130,7 +130,10 @@ final class LogCommand extends ArbiterCommand {
         return value == null ? "" : "&" + name + "=" + urlEncode(value);
     }
 
-    /** Prints log entries as they come. If no master can be reached, or there is no leader, it says so once and waits. */
+    /**
+     * Prints log entries as they arrive. If no master is reachable or there is no leader, reports that once and keeps
+     * polling.
+     */
     private int follow(AdminClient client, long sinceMillis) throws CliException {
         String path = "/v1/log?limit=" + MAX_LIMIT
                 + (group == null ? "" : "&group=" + urlEncode(Objects.requireNonNull(group)));
@@ -160,7 +163,7 @@ final class LogCommand extends ArbiterCommand {
             }
             out().flush();
             if (out().checkError()) {
-                return ExitCode.OK; // whoever read it has gone
+                return ExitCode.OK; // the reader closed the pipe
             }
             MutatingCommand.sleep(POLL_MILLIS, "nothing is followed any more");
         }

@@ -20,14 +20,17 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
-/** Writes the manual pages and the completion script of the packages, from the commands themselves; the build calls it. */
+/**
+ * Generates the man pages and the completion script for the packages from the command definitions. Called by the build.
+ */
 public final class ManPages {
     private ManPages() {}
 
     /**
-     * Fills {@code man} and {@code completion} in a directory.
+     * Writes the subdirectories {@code man} and {@code completion}.
      *
-     * @param arguments the directory, the version, and the build's time, which begins with the date that the pages bear
+     * @param arguments the output directory, the version, and the build timestamp, whose leading date appears on the
+     *     pages
      */
     public static void main(String[] arguments) throws IOException {
         Path directory = Path.of(arguments[0]);
@@ -134,8 +137,8 @@ public final class ManPages {
     }
 
     /**
-     * Escapes text for roff. There a backslash begins an escape, and a dot or an apostrophe at a line's start begins a request. A
-     * plain minus would be set as a hyphen.
+     * Escapes text for roff, where a backslash starts an escape, a leading dot or apostrophe starts a request, and a
+     * plain minus is typeset as a hyphen.
      */
     private static String escape(String plain) {
         String escaped = plain.replace("\\", "\\e").replace("-", "\\-").replace("\n", " ");

@@ -4,7 +4,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import picocli.CommandLine.Option;
 
-/** A manual act. It needs a reason, and is written to the switch log with the operator's name. */
+/** A command that changes state. It requires a reason and is recorded in the audit log with the operator's name. */
 abstract class MutatingCommand extends ArbiterCommand {
 
     @Option(
@@ -28,7 +28,7 @@ abstract class MutatingCommand extends ArbiterCommand {
         return reason.strip();
     }
 
-    /** Sends the act; a refusal ends the command. */
+    /** Sends the command and prints the result; throws if it is rejected. */
     final CommandResult send(AdminClient client, AdminCommand command) throws CliException {
         checkReason();
         CommandResponse response = submit(client, command);
@@ -46,9 +46,9 @@ abstract class MutatingCommand extends ArbiterCommand {
     }
 
     /**
-     * Waits before the masters are asked again.
+     * Sleeps between polls of the masters.
      *
-     * @param interruptMessage the message after an interrupt: it names the work that goes on although nobody waits for it
+     * @param interruptMessage shown on an interrupt; describes the work that continues in the background
      */
     static void sleep(long millis, String interruptMessage) throws CliException {
         try {

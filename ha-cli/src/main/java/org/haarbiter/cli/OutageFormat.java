@@ -4,7 +4,7 @@ import java.util.List;
 import org.haarbiter.common.api.OutageView;
 import org.jspecify.annotations.Nullable;
 
-/** Formats the time without writes in the same way for all commands. */
+/** Formats write outages consistently for all commands. */
 final class OutageFormat {
     private OutageFormat() {}
 

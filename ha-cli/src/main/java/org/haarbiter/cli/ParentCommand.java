@@ -5,7 +5,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** A command that only holds subcommands. Without a subcommand it asks for one. */
+/** A command that only groups subcommands. Without a subcommand, it reports a usage error. */
 abstract class ParentCommand implements Runnable {
     private final String usageHint;
 
@@ -15,7 +15,7 @@ abstract class ParentCommand implements Runnable {
     /**
      * Creates the command.
      *
-     * @param usageHint the text that asks for a subcommand, and lists all choices
+     * @param usageHint the error message for a missing subcommand, listing the choices
      */
     ParentCommand(String usageHint) {
         this.usageHint = usageHint;

@@ -9,10 +9,10 @@ import picocli.CommandLine.Parameters;
 final class PauseScope {
 
     /**
-     * The scope as it is sent to the masters; both fields are null for the fleet.
+     * The scope as sent to the masters; both fields are null for the fleet.
      *
-     * @param group null if the scope isn't a group
-     * @param site null if the scope isn't a site
+     * @param group null unless the scope is a group
+     * @param site null unless the scope is a site
      */
     record Target(@Nullable String group, @Nullable SiteSpec site) {}
 
@@ -25,7 +25,7 @@ final class PauseScope {
     @Option(names = "--fleet", description = "Every group.")
     private boolean fleet;
 
-    /** The scope that was given; a group must be known to the masters. */
+    /** Resolves the given scope; a group must be known to the masters. */
     static Target resolve(@Nullable PauseScope scope, AdminClient client) throws CliException {
         if (scope == null || scope.fleet) {
             return new Target(null, null);

@@ -71,7 +71,7 @@ final class ProblemPrinter {
         }
     }
 
-    /** A message may quote a server's error that spans lines, which could otherwise pass for further problems. */
+    /** A message may quote a multi-line server error, whose lines could be mistaken for further problems. */
     private static String oneLine(String text) {
         return text.replace('\n', ' ');
     }

@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Has the leader move all groups of a site, and shows the progress. */
+/** Makes the leader move all groups of a site, and shows the progress. */
 abstract class RelocationCommand extends ArbiterCommand {
     private static final long POLL_MILLIS = 300;
 
-    /** The number of polls after which blocked groups count as stuck: their problem won't pass by itself in a moment. */
+    /** The number of consecutive polls after which blocked groups count as stuck rather than transiently blocked. */
     private static final int STUCK_POLLS = 10;
 
     @Parameters(paramLabel = "SITE", description = "The data centre, as the agents' settings call it.")
@@ -62,21 +62,21 @@ abstract class RelocationCommand extends ArbiterCommand {
             description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
     private int waitTimeoutSeconds;
 
-    /** True once Ctrl-C was pressed; the shutdown hook reports that. */
+    /** Set by the shutdown hook when Ctrl-C is pressed. */
     private volatile boolean interrupted;
 
-    /** Builds an act about a data centre from its parts. */
+    /** Creates an admin command for a site. */
     interface CommandFactory {
         AdminCommand create(SiteSpec site, String actor, String reason);
     }
 
-    /** The act that moves the groups. */
+    /** The factory for the command that moves the groups. */
     abstract CommandFactory commandFactory();
 
     /** The state of a group that has been moved. */
     abstract String targetState();
 
-    /** The question that the operator must confirm before the move begins. */
+    /** The confirmation prompt shown before the move starts. */
     abstract String confirmationPrompt(SiteView view, long movable);
 
     final String site() {
@@ -131,7 +131,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                 .toList();
     }
 
-    /** Sends the act, and prints the masters' answer. */
+    /** Sends the command and prints the masters' response. */
     final void send(AdminClient client, CommandFactory factory) throws CliException {
         checkReason();
         String reasonText = reason == null ? "" : reason.strip();
@@ -170,7 +170,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                                         .stripTrailing());
     }
 
-    /** Shows the progress until all groups are moved, or the remaining groups can't be. */
+    /** Shows the progress until all groups are moved, or the remaining ones are stuck. */
     private int awaitCompletion(AdminClient client, List<SiteView.GroupMove> planned) throws CliException {
         Thread onInterrupt = new Thread(this::stopMoving, "interrupted");
         Runtime.getRuntime().addShutdownHook(onInterrupt);

@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 final class ReportCommand extends ArbiterCommand {
     private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
-    /** One part of the report, as a page or as text: a table under its heading. */
+    /** One section of the report: a heading and a table, rendered as HTML or text. */
     private record ReportSection(String heading, List<String> columns, List<List<String>> rows) {}
 
     @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group.")
@@ -59,7 +59,8 @@ final class ReportCommand extends ArbiterCommand {
     private void print(ReportView report, long requestedFromMillis) {
         String intro = "Writes from " + formatTime(report.fromMillis()) + " to " + formatTime(report.toMillis())
                 + ", by the switch log of " + report.respondingMaster();
-        // The master's clock is another one, and the log's first entry is never at the very moment that is asked for.
+        // Allow a minute of slack: the master's clock may differ, and the first log entry is never exactly at the
+        // requested time.
         String note = report.fromMillis() > requestedFromMillis + 60_000
                 ? "That switch log doesn't reach further back than " + formatTime(report.fromMillis()) + "."
                 : "";
@@ -158,7 +159,7 @@ final class ReportCommand extends ArbiterCommand {
 
     /** The number of nines of an availability; 0.9995 has three. */
     static String nines(double availability) {
-        // 1 - 0.999 is a little more than 0.001.
+        // The epsilon compensates for rounding: in floating point, 1 - 0.999 is slightly more than 0.001.
         return availability >= 1 ? "all" : Integer.toString((int) Math.floor(-Math.log10(1 - availability) + 1e-9));
     }
 

@@ -4,15 +4,15 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The result of an import from a Sentinel, as {@code hactl -o json import sentinel} prints it.
+ * The result of an import from a Sentinel, as printed by {@code hactl -o json import sentinel}.
  *
  * @param sentinel the Sentinel that was read
- * @param profile the timing profile that fits the least patient of the groups
+ * @param profile the timing profile, by default the fastest that any group needs
  * @param groups the groups, by name
- * @param steps the steps of the migration, in order
- * @param applied the masters' answers, a sentence for each group; empty without {@code --apply}
- * @param rejected the groups that the masters don't expect now, although that was asked for
- * @param written the agents' settings that were written
+ * @param steps the migration steps, in order
+ * @param applied the masters' responses, one message per group; empty without {@code --apply}
+ * @param rejected the groups whose registration was requested but rejected
+ * @param written the agent settings files that were written
  */
 record SentinelImport(
         String sentinel,

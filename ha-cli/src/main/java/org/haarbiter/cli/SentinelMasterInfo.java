@@ -6,19 +6,19 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A group as a Redis Sentinel knows it.
+ * A group as reported by a Redis Sentinel.
  *
  * @param name the name that Sentinel and its clients use
  * @param primary its primary
- * @param flags the primary's flags, such as {@code o_down}; {@code master} is left out
- * @param quorum how many Sentinels must find the primary down
- * @param downAfterMillis silence after which a server counts as down
+ * @param flags the primary's flags, such as {@code o_down}, without {@code master}
+ * @param quorum how many Sentinels must agree that the primary is down
+ * @param downAfterMillis how long a server may be unresponsive before it counts as down
  * @param failoverTimeoutMillis {@code failover-timeout}
- * @param parallelSyncs replicas that go over to a new primary at once
- * @param notificationScript empty where there is none
- * @param clientReconfigScript empty where there is none
+ * @param parallelSyncs how many replicas are repointed to a new primary at once
+ * @param notificationScript empty if there is none
+ * @param clientReconfigScript empty if there is none
  * @param replicas the replicas, by address
- * @param peers the opinion of each other Sentinel that this Sentinel knows
+ * @param peers the report of each other Sentinel that this Sentinel knows
  */
 record SentinelMasterInfo(
         String name,
@@ -34,12 +34,12 @@ record SentinelMasterInfo(
         List<PeerReport> peers) {
 
     /**
-     * A replica as the Sentinel knows it.
+     * A replica as reported by the Sentinel.
      *
-     * @param flags such as {@code s_down}; {@code slave} is left out
-     * @param priority its {@code replica-priority}; 0: never promoted
+     * @param flags such as {@code s_down}, without {@code slave}
+     * @param priority its {@code replica-priority}; 0 means never promoted
      * @param linkUp true if the replica's connection to its source is up
-     * @param source the server that the replica says it follows; null if that isn't known
+     * @param source the server that the replica reports as its source; null if unknown
      */
     record Replica(
             HostPort address,
@@ -54,11 +54,11 @@ record SentinelMasterInfo(
     }
 
     /**
-     * Another Sentinel's opinion on which server is the primary.
+     * Another Sentinel's report of which server is the primary.
      *
      * @param sentinel the other Sentinel
-     * @param primary the primary that it named; null if it named none
-     * @param problem why it named none; empty where it did
+     * @param primary the reported primary; null if it reported none
+     * @param problem why it reported none; otherwise empty
      */
     record PeerReport(HostPort sentinel, @Nullable HostPort primary, String problem) {}
 

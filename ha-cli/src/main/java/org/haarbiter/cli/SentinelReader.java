@@ -23,7 +23,7 @@ import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Reads what a Redis Sentinel watches; changes nothing. For one thread. */
+/** Reads the groups that a Redis Sentinel monitors, without modifying it. Not thread-safe. */
 final class SentinelReader {
     private static final int CONNECT_TIMEOUT_MILLIS = 1_500;
     private static final String EXPECTED = "must be the address of a Redis Sentinel, whose usual port is 26379";
@@ -33,10 +33,10 @@ final class SentinelReader {
     private final int timeoutMillis;
 
     /**
-     * A reader that isn't connected yet.
+     * Creates the reader without connecting.
      *
-     * @param credentials the login for this Sentinel and the others that it knows; null for none
-     * @param timeoutMillis the longest to wait for an answer
+     * @param credentials the credentials for this Sentinel and its peers; null for none
+     * @param timeoutMillis the response timeout
      */
     SentinelReader(HostPort address, @Nullable Credentials credentials, int timeoutMillis) {
         this.address = address;
@@ -44,7 +44,7 @@ final class SentinelReader {
         this.timeoutMillis = timeoutMillis;
     }
 
-    /** An answer without a field that every Sentinel gives. */
+    /** A reply in which a required Sentinel field is missing or invalid. */
     private static final class InvalidReplyException extends RuntimeException {
         private static final long serialVersionUID = 1L;
 
@@ -54,9 +54,9 @@ final class SentinelReader {
     }
 
     /**
-     * All groups that the Sentinel watches, by name.
+     * Reads all groups that the Sentinel monitors, sorted by name.
      *
-     * @throws CliException if the Sentinel can't be read: nobody answers, it isn't a Sentinel, or it wants another login
+     * @throws CliException if the address is unreachable, is not a Sentinel, or denies access
      */
     List<SentinelMasterInfo> groups() throws CliException {
         List<SentinelMasterInfo> groups = new ArrayList<>();
@@ -156,7 +156,7 @@ final class SentinelReader {
                 peers);
     }
 
-    /** Asks another Sentinel for the primary of each group; a problem counts as an answer too. */
+    /** Queries another Sentinel for the primary of each group. Failures are returned as reports, not thrown. */
     private Map<String, SentinelMasterInfo.PeerReport> queryPeer(HostPort sentinel, List<String> groups) {
         Map<String, SentinelMasterInfo.PeerReport> reports = new TreeMap<>();
         Function<String, SentinelMasterInfo.PeerReport> failureReport =
@@ -221,7 +221,7 @@ final class SentinelReader {
                         + message + " (" + EXPECTED + ")");
     }
 
-    /** The error in one line: the message of the other end, or of the network. */
+    /** Describes the server or network error in one line. */
     private static String describe(JedisException e) {
         if (findCause(e, UnknownHostException.class) != null) {
             return "the host name isn't known";

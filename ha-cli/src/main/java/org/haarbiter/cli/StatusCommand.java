@@ -18,10 +18,13 @@ import picocli.CommandLine.Command;
                 + StatusCommand.MAX_LISTED_GROUPS
                 + " groups those that are well are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
-    /** The most groups that are all listed. So many lines fit on a large terminal, and the problems above them don't scroll away. */
+    /**
+     * The maximum number of groups that are all listed. This many lines fit on a large terminal without the problems
+     * scrolling away.
+     */
     static final int MAX_LISTED_GROUPS = 50;
 
-    /** The most problems that are printed in full. The others are counted by code. */
+    /** The maximum number of problems printed in full. The others are counted by code. */
     static final int MAX_PROBLEMS = 10;
 
     @Override
@@ -47,7 +50,7 @@ final class StatusCommand extends ArbiterCommand {
         return problems;
     }
 
-    /** Counts the groups that aren't shown because they are well. */
+    /** Prints the number of healthy groups that were not listed. */
     static void printHealthyCount(PrintWriter out, int healthyCount, boolean allHealthy) {
         if (healthyCount > 0) {
             out.println((allHealthy ? "All " : "The other ")

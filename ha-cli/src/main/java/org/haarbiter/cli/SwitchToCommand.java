@@ -3,7 +3,7 @@ package org.haarbiter.cli;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** A switch whose candidate the operator may name, as a parameter or as an option, as in other commands of hactl. */
+/** A switch whose candidate can be given either as a parameter or as an option, for consistency with other commands. */
 abstract class SwitchToCommand extends GroupSwitchCommand {
     @Parameters(
             index = "1",
@@ -15,7 +15,7 @@ abstract class SwitchToCommand extends GroupSwitchCommand {
     @Option(names = "--to", paramLabel = "MEMBER", description = "The same.")
     private String to = "";
 
-    /** The member that is to take over; empty for the best candidate. */
+    /** The member to promote; empty for the best candidate. */
     final String candidate() throws CliException {
         if (!member.isEmpty() && !to.isEmpty() && !member.equals(to)) {
             throw new CliException(

@@ -9,14 +9,14 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Formats output: tables without borders, colours only where they are wanted. */
+/** Formats borderless tables and optionally coloured text. */
 record TablePrinter(boolean colored) {
     private static final String RED = "31";
     private static final String GREEN = "32";
     private static final String YELLOW = "33";
     private static final int MAX_CELL_WIDTH = 400;
 
-    /** A state in the colour that goes with it. */
+    /** Colours a state by its severity. */
     String state(String value) {
         return switch (value.strip()) {
             case "ok", "running", "leader", "served", "matches", "completed", "fires" -> colorize(GREEN, value);
@@ -86,7 +86,7 @@ record TablePrinter(boolean colored) {
         return trimmed.toString();
     }
 
-    /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it isn't known. */
+    /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it is unknown. */
     static String duration(@Nullable Long millis) {
         if (millis == null || millis < 0) {
             return "-";

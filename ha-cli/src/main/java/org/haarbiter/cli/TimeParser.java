@@ -10,7 +10,7 @@ import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 
-/** Future times, as operators give and read them. The time zone is this machine's unless another is given. */
+/** Parses and formats scheduled times. The default time zone is the local one. */
 final class TimeParser {
     private static final DateTimeFormatter DISPLAY_FORMAT =
             DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss XXX", Locale.ROOT);
@@ -18,9 +18,9 @@ final class TimeParser {
     private TimeParser() {}
 
     /**
-     * Parses a time into milliseconds since 1970.
+     * Parses a time into Unix milliseconds.
      *
-     * @param option the option that the value was given for
+     * @param option the option name, for the error message
      */
     static long parseMillis(String option, String text, ZonedDateTime now) throws CliException {
         try {

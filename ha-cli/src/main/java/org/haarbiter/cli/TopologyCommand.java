@@ -37,7 +37,7 @@ final class TopologyCommand extends ArbiterCommand {
             }
         }
         int primaryTreeSize = rows.size();
-        // The heads of other trees, and then whoever follows in a ring.
+        // Add the roots of other trees, then the members of replication cycles.
         for (MemberView member : view.members()) {
             if (sourceOf(view, member) == null) {
                 addSubtree(view, member, 0, rows, visited);

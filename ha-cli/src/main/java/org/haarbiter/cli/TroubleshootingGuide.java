@@ -25,7 +25,7 @@ final class TroubleshootingGuide {
     /**
      * The entry of one code.
      *
-     * @param section the heading that the entry stands under
+     * @param section the heading of the enclosing section
      * @param description the entry in Markdown, without its heading
      */
     record Entry(String code, String section, String description) {}

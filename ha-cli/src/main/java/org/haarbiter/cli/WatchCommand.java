@@ -49,7 +49,7 @@ final class WatchCommand extends ArbiterCommand {
         return watch(() -> printStatus(client));
     }
 
-    /** Prints one picture, and returns its exit code. */
+    /** Prints one refresh and returns its exit code. */
     @FunctionalInterface
     private interface Screen {
         int print() throws CliException;
@@ -71,7 +71,7 @@ final class WatchCommand extends ArbiterCommand {
             code = screen.print();
             out().flush();
             if (out().checkError()) {
-                return code; // whoever read it has gone
+                return code; // the reader closed the pipe
             }
         }
         return code;

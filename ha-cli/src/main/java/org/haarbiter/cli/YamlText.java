@@ -6,13 +6,13 @@ import org.snakeyaml.engine.v2.api.Dump;
 import org.snakeyaml.engine.v2.api.DumpSettings;
 import org.snakeyaml.engine.v2.common.FlowStyle;
 
-/** JSON as YAML. */
+/** Converts JSON and plain values to YAML. */
 final class YamlText {
     private static final int UNLIMITED_WIDTH = Integer.MAX_VALUE;
 
     private YamlText() {}
 
-    /** Converts JSON to one YAML document. Its beginning is marked, so that several documents make a stream. */
+    /** Converts JSON to one YAML document with an explicit start marker, so that several documents form a stream. */
     static String of(String json) throws CliException {
         Object value;
         try {
@@ -24,7 +24,7 @@ final class YamlText {
         return of(value);
     }
 
-    /** Writes maps, lists and strings as one YAML document, with its beginning marked. */
+    /** Writes maps, lists and strings as one YAML document with an explicit start marker. */
     static String of(Object value) {
         return new Dump(DumpSettings.builder()
                         .setDefaultFlowStyle(FlowStyle.BLOCK)

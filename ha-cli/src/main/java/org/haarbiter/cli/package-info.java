@@ -1,4 +1,4 @@
-/** {@code hactl}: one class a command, over the masters' admin API. */
+/** The {@code hactl} client for the masters' admin API, with one class per command. */
 @NullMarked
 package org.haarbiter.cli;
 

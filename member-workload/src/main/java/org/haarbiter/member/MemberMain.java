@@ -84,19 +84,19 @@ public final class MemberMain implements Runnable {
     private static final int EXIT_USAGE = 2;
     private static final int EXIT_UNREACHABLE = 3;
 
-    /** How answers are written. */
+    /** The output format. */
     enum Output {
-        /** For people. */
+        /** Human-readable text. */
         text,
         /** One JSON object. */
         json
     }
 
-    /** How changes reach the copies. */
+    /** How changes reach the derived stores. */
     enum StreamMode {
         /** Changes go through the settings' {@code stream}, if there is one. */
         settings,
-        /** Changes reach the copies within the service's process. */
+        /** The service updates the derived stores in-process. */
         local
     }
 
@@ -112,7 +112,7 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    /** Parses the kind of damage. */
+    /** Parses the corruption kind. */
     static final class CorruptionKindConverter implements CommandLine.ITypeConverter<CorruptionInjector.Kind> {
         @Override
         public CorruptionInjector.Kind convert(String value) {
@@ -153,7 +153,7 @@ public final class MemberMain implements Runnable {
     /** Runs a command. */
     public static void main(String[] arguments) {
         Logging.configure();
-        // Where the settings name no DNS servers: Java would keep an address for half a minute.
+        // Without configured DNS servers, the JDK would cache an address for 30 seconds.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "0");
         System.exit(execute(arguments));
@@ -195,16 +195,17 @@ public final class MemberMain implements Runnable {
                 throws ShardException, DerivedStoreException, IOException, InterruptedException;
     }
 
-    /** Runs a command's work with long patience: unlike a request, it has no client waiting for an answer. */
+    /** Runs a command with a long grace period, because no client is waiting for a response. */
     private int withLongGrace(StoreAction action)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         return withStores(COMMAND_GRACE_MILLIS, action);
     }
 
     /**
-     * Runs the work with the shards and copies open.
+     * Runs the action with the shards and derived stores open.
      *
-     * @param graceMillis how long to wait for a group that gives no answer; the settings' patience counts if it is longer
+     * @param graceMillis how long to wait for an unresponsive group; the configured grace period applies if it is
+     *     longer
      */
     private int withStores(int graceMillis, StoreAction action)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
@@ -323,7 +324,7 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    /** Has the service, which has the shards, send every member to a copy. */
+    /** Queues every member in the shards' outboxes, so that the service sends them to the store again. */
     private static void backfill(MemberSettings settings, ShardStore shards, String store, boolean firstRun)
             throws DerivedStoreException {
         if (settings.groups().isEmpty()) {
@@ -373,7 +374,7 @@ public final class MemberMain implements Runnable {
         void run(Shard shard) throws ShardException;
     }
 
-    /** Runs the task for each shard, several at once: each waits for disks most of the time. */
+    /** Runs the task for each shard in parallel, because it mostly waits for disks. */
     private static void forEachShard(List<Shard> shards, ShardTask task) throws ShardException, InterruptedException {
         ExecutorService executor =
                 Executors.newFixedThreadPool(SCHEMA_THREADS, runnable -> DaemonThreads.create("schema", runnable));
@@ -454,7 +455,7 @@ public final class MemberMain implements Runnable {
             throw usageError("--ledger " + ledger + " (must be a file in a directory that can be written)");
         }
         if (corruption != null) {
-            // Wrong settings are to show before the load, not after it.
+            // Detect invalid settings before the load runs.
             MemberSettings settings = settings();
             if (corruption == CorruptionInjector.Kind.STALE
                     && settings.stores().caches().isEmpty()
@@ -503,13 +504,13 @@ public final class MemberMain implements Runnable {
     }
 
     /**
-     * The findings of an audit.
+     * The result of an audit.
      *
-     * @param fixed the accounts that were mended
-     * @param unresolved the accounts that were left as they were
-     * @param stale the members that are stale in copies
-     * @param staleFixed whether the stale members are mended now
-     * @param anomalies the remarks, which break no rule
+     * @param fixed the accounts that were repaired
+     * @param unresolved the accounts that were not repaired
+     * @param stale the members that are stale in derived stores
+     * @param staleFixed whether the stale members were repaired
+     * @param anomalies the anomalies, which violate no invariant
      */
     private record AuditResult(
             List<Finding> fixed,

@@ -1,4 +1,7 @@
-/** The member data path: a service that binds accounts to members, over any number of MySQL groups that the arbiter keeps. */
+/**
+ * The member data path: a service that binds accounts to members, across any number of MySQL groups managed by the
+ * arbiter.
+ */
 @NullMarked
 package org.haarbiter.member;
 

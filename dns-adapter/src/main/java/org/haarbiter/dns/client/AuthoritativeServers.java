@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 
 /**
- * Every server that clients' resolvers may ask about a zone: asked as a resolver would, unsigned, all servers side by side. Thread-safe;
- * calls block the caller for at most their limit.
+ * Reads records back from every server that client resolvers may query for a zone. Queries are unsigned, like a
+ * resolver's, and go to all servers in parallel. Thread-safe; calls block for at most their timeout.
  */
 public final class AuthoritativeServers implements AutoCloseable {
 
@@ -29,7 +29,7 @@ public final class AuthoritativeServers implements AutoCloseable {
     /** Receives the epoch that a server holds for a group. */
     @FunctionalInterface
     public interface EpochListener {
-        /** Reports a server's epoch. Called on the thread that reads back. */
+        /** Reports a server's epoch. Called on the thread that called {@code readBack}. */
         void onEpochRead(HostPort server, Name epochName, PublishedState zoneState);
     }
 
@@ -40,11 +40,11 @@ public final class AuthoritativeServers implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates the reader; sends no query yet.
+     * Creates the reader without sending any query.
      *
      * @param zone the zone's absolute name
-     * @param servers the servers, by address, not by name
-     * @param epochTtlSeconds the TTL that the epochs' records must have
+     * @param servers the servers, as IP addresses rather than host names
+     * @param epochTtlSeconds the required TTL of epoch records
      */
     public AuthoritativeServers(Name zone, List<HostPort> servers, int epochTtlSeconds) {
         this.zone = zone;
@@ -58,7 +58,9 @@ public final class AuthoritativeServers implements AutoCloseable {
         });
     }
 
-    /** One answer a server in their order, for each group in their order; see {@link org.haarbiter.dns.DnsProvider#readBack}. */
+    /**
+     * Returns one result per group and server, both in input order; see {@link org.haarbiter.dns.DnsProvider#readBack}.
+     */
     public List<List<VerificationResult>> readBack(
             List<DesiredRecords> desired, Duration timeout, EpochListener listener) {
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -88,7 +90,7 @@ public final class AuthoritativeServers implements AutoCloseable {
         for (int serverIndex = 0; serverIndex < servers.size(); serverIndex++) {
             HostPort server = servers.get(serverIndex);
             Iterator<RecordComparison> comparisons =
-                    responses.get(serverIndex).join().iterator(); // ends by itself at the limit
+                    responses.get(serverIndex).join().iterator(); // completes by the deadline
             for (int i = 0; i < desired.size(); i++) {
                 GroupRecords group = records.get(i);
                 if (group == null) {
@@ -109,7 +111,7 @@ public final class AuthoritativeServers implements AutoCloseable {
         return results;
     }
 
-    /** Sends no more queries; the queries under way end at their limit. */
+    /** Stops sending queries; queries in flight run until their timeout. */
     @Override
     public void close() {
         closed = true;

@@ -19,26 +19,29 @@ import org.xbill.DNS.Rcode;
 import org.xbill.DNS.WireParseException;
 
 /**
- * Sends messages to one server and collects the replies, within a limit. Blocks the caller; no state, any thread. It doesn't use
- * dnsjava's resolvers. They stop at the first datagram with the right message ID, so a forged reply would shut out the true one.
- * Their timers are also coarse.
+ * Sends messages to one server and collects the replies until a deadline. Blocking, stateless and thread-safe.
+ *
+ * <p>Avoids dnsjava's resolvers: they accept the first datagram with the right message ID, so a forged reply would mask
+ * the real one, and their timers are coarse.
  */
 public final class DnsClient {
 
     /**
-     * The largest update that goes by UDP. Larger datagrams are fragmented on the way, and PowerDNS drops them, so those updates go by
+     * The largest update sent over UDP. Larger datagrams are fragmented and PowerDNS drops them, so larger updates use
      * TCP.
      */
     private static final int MAX_UDP_BYTES = 1_200;
 
-    /** So many queries fit into the smallest of usual socket buffers. */
+    /** This many queries fit into the smallest common socket buffer. */
     private static final int UDP_BATCH_SIZE = 64;
 
     private static final long RESEND_NANOS = 150_000_000L;
 
     private DnsClient() {}
 
-    /** Sends updates once, by TCP where there are several. They aren't sent again here: the caller must look at the zone first. */
+    /**
+     * Sends updates once, over TCP if there are several. Never retries, because the caller must read the zone first.
+     */
     public static List<DnsReply> update(HostPort server, List<SignedRequest> updates, boolean tcp, long deadlineNanos) {
         if (tcp || updates.size() > 1 || updates.get(0).wire().length > MAX_UDP_BYTES) {
             return sendTcp(server, updates, false, deadlineNanos);
@@ -47,9 +50,9 @@ public final class DnsClient {
     }
 
     /**
-     * Sends all queries at once, and returns all replies in the order of the queries. A few queries go by UDP: lost queries are
-     * resent, truncated answers are fetched by TCP. Many queries go by TCP, since so many datagrams would fill a server's buffer and
-     * set off its rate limit.
+     * Sends all queries at once and returns the replies in query order. Small batches use UDP: lost queries are resent,
+     * and truncated replies are refetched over TCP. Large batches use TCP, because that many datagrams would overflow
+     * the server's buffer and trigger its rate limit.
      */
     public static List<DnsReply> query(HostPort server, List<SignedRequest> queries, long deadlineNanos) {
         if (queries.size() > UDP_BATCH_SIZE) {
@@ -59,7 +62,7 @@ public final class DnsClient {
             if (replies.stream().anyMatch(reply -> reply.message() != null)) {
                 return replies;
             }
-            // A firewall may keep TCP away: by UDP it takes longer.
+            // A firewall may block TCP, so fall back to slower UDP batches.
             List<DnsReply> udpReplies = new ArrayList<>();
             for (int from = 0; from < queries.size(); from += UDP_BATCH_SIZE) {
                 int to = Math.min(queries.size(), from + UDP_BATCH_SIZE);
@@ -92,7 +95,7 @@ public final class DnsClient {
         int pending = requests.size();
         String failure = "no answer by UDP";
         DnsReply.Kind kind = DnsReply.Kind.NO_RESPONSE;
-        // Connected: the kernel then drops what comes from elsewhere, and tells us when nobody listens.
+        // On a connected socket, the kernel drops datagrams from other sources and reports an unreachable port.
         try (DatagramSocket socket = new DatagramSocket()) {
             socket.connect(address(server));
             long started = System.nanoTime();
@@ -118,13 +121,13 @@ public final class DnsClient {
                 try {
                     socket.receive(packet);
                 } catch (SocketTimeoutException e) {
-                    continue; // time to send again, or the end
+                    continue; // time to resend, or the deadline passed
                 }
                 byte[] wire = Arrays.copyOf(packet.getData(), packet.getLength());
                 int index = findRequest(requests, done, wire);
                 DnsReply reply = index < 0 ? null : parseReply(requests.get(index), wire);
                 if (reply == null) {
-                    continue; // nothing that answers what is open
+                    continue; // not a reply to a pending request
                 }
                 replies[index] = reply;
                 if (reply.kind() == DnsReply.Kind.ANSWERED || isUnsignedRefusal(reply)) {
@@ -146,7 +149,7 @@ public final class DnsClient {
         return result;
     }
 
-    /** The index of the open message that the bytes answer; -1 for none. */
+    /** Returns the index of the pending request that the bytes reply to, or -1. */
     private static int findRequest(List<SignedRequest> requests, boolean[] done, byte[] wire) {
         for (int i = 0; i < requests.size(); i++) {
             if (!done[i] && isReplyTo(requests.get(i), wire)) {
@@ -156,7 +159,7 @@ public final class DnsClient {
         return -1;
     }
 
-    /** True where the bytes are a reply to this message: by number and operation. */
+    /** Whether the bytes are a reply to this request, by message ID and opcode. */
     private static boolean isReplyTo(SignedRequest request, byte[] wire) {
         return wire.length >= 12
                 && (wire[2] & 0x80) != 0
@@ -167,7 +170,7 @@ public final class DnsClient {
     /** Parses the bytes as a reply to this message; null if they are a forged reply, a late reply, or garbage. */
     static @Nullable DnsReply parseReply(SignedRequest request, byte[] wire) {
         Message reply = isReplyTo(request, wire) ? parse(wire) : null;
-        // BIND leaves the question out of some refusals; where there is one it must be ours.
+        // BIND omits the question from some error replies; if present, it must match.
         if (reply == null
                 || (reply.getQuestion() != null
                         && !reply.getQuestion().equals(request.message().getQuestion()))) {
@@ -180,15 +183,15 @@ public final class DnsClient {
         try {
             return new Message(wire);
         } catch (WireParseException e) {
-            return null; // garbage is no answer: go on waiting for one
+            return null; // ignore garbage and keep waiting
         } catch (IOException e) {
             throw new AssertionError("dnsjava reads from memory only", e);
         }
     }
 
     /**
-     * True if an unsigned reply is a refusal. A server that doesn't know the key can't sign its refusal, so a refusal ends the
-     * waiting. Any other unsigned reply doesn't: the true reply may be on its way.
+     * Whether an unsigned reply is a rejection. A server that does not know the key cannot sign its rejection, so a
+     * rejection ends the wait. Other unsigned replies do not, because the real reply may still arrive.
      */
     private static boolean isUnsignedRefusal(DnsReply reply) {
         Message message = reply.message();

@@ -10,21 +10,21 @@ import org.xbill.DNS.Address;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
-/** How names and servers are written in the settings of providers. */
+/** Validates and normalizes domain names and server addresses in provider settings. */
 public final class DnsNameSyntax {
 
     private DnsNameSyntax() {}
 
-    /** The name in lower case, with a final dot. */
+    /** Returns the name in lower case, with a trailing dot. */
     public static String absolute(String name) {
         return name.toLowerCase(Locale.ROOT) + (name.endsWith(".") ? "" : ".");
     }
 
     /**
-     * The mistake in a domain name, in one line or none.
+     * Validates a domain name; returns at most one error.
      *
-     * @param key the key in the settings
-     * @param name the name, with a final dot
+     * @param key the setting key
+     * @param name the name, with a trailing dot
      */
     public static List<String> validateName(String key, String name) {
         if (name.equals(".")) {
@@ -38,7 +38,7 @@ public final class DnsNameSyntax {
         }
     }
 
-    /** The mistake in a server's address, in one line or none. */
+    /** Validates a server address; returns at most one error. */
     public static List<String> validateAddress(String key, HostPort server) {
         return Address.toByteArray(server.host(), Address.IPv4) != null
                         || Address.toByteArray(server.host(), Address.IPv6) != null
@@ -47,7 +47,7 @@ public final class DnsNameSyntax {
                         + " looked up in DNS at the moment when DNS is being changed)");
     }
 
-    /** The mistakes in the list of servers that resolvers may ask, one line each. */
+    /** Validates the list of authoritative servers; returns one line per error. */
     public static List<String> validateServers(List<HostPort> servers) {
         List<String> errors = new ArrayList<>();
         Set<HostPort> seen = new HashSet<>();
@@ -60,7 +60,7 @@ public final class DnsNameSyntax {
         return errors;
     }
 
-    /** One mistake if the list of servers is empty: the read-back means nothing unless at least one server is asked. */
+    /** Returns an error if the server list is empty, because a read-back needs at least one server. */
     public static List<String> validateNotEmpty(List<HostPort> servers) {
         return servers.isEmpty()
                 ? List.of("authoritative-servers: empty (must list every server of the zone, as ADDRESS:PORT)")

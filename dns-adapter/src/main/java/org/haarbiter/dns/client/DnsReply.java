@@ -6,21 +6,21 @@ import org.xbill.DNS.Message;
 /**
  * The reply to one message.
  *
- * @param kind how the exchange ended
+ * @param kind the outcome of the exchange
  * @param message the received message; null unless {@link Kind#ANSWERED} or {@link Kind#UNVERIFIED}
- * @param detail a sentence where there is no usable answer; else empty
+ * @param detail the error message if there is no usable reply; otherwise empty
  */
 public record DnsReply(Kind kind, @Nullable Message message, String detail) {
 
-    /** How the exchange ended. */
+    /** The outcome of the exchange. */
     public enum Kind {
-        /** An answer to this message, with a valid signature where one was asked for. */
+        /** A reply arrived, with a valid signature if the request was signed. */
         ANSWERED,
-        /** An answer to this message whose signature is missing or wrong. */
+        /** A reply arrived with a missing or invalid signature. */
         UNVERIFIED,
-        /** Nothing came in time. The server may yet act on the message. */
+        /** No reply arrived in time. The server may still process the message. */
         NO_RESPONSE,
-        /** The message couldn't be delivered: nobody listens there, or there is no route. */
+        /** The message could not be delivered: the port is closed or there is no route. */
         UNDELIVERED
     }
 

@@ -20,13 +20,13 @@ import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 import org.xbill.DNS.Update;
 
-/** The wanted records of one group: checked once, used for the update and for the comparison. */
+/** The desired records of one group, validated once and used for both the update and the comparison. */
 public final class GroupRecords {
 
-    /** The types that belong to us at an address name; all others there are somebody else's and stay. */
+    /** The record types managed at an address name. Other types are left untouched. */
     private static final List<Integer> ADDRESS_TYPES = List.of(Type.A, Type.AAAA);
 
-    /** One address name. Each set holds addresses in the servers' own spelling. */
+    /** The records of one address name. Addresses are in DNS presentation format, as read from servers. */
     public record AddressRecords(Name name, TreeSet<String> v4, TreeSet<String> v6, int ttlSeconds) {
         /** The addresses of one record type. */
         public TreeSet<String> addresses(int type) {
@@ -34,16 +34,16 @@ public final class GroupRecords {
         }
     }
 
-    /** All records of one type at one name. */
+    /** Identifies an RRset: all records of one type at one name. */
     public record RecordKey(Name name, int type) {}
 
     /**
-     * The state that a zone holds for a group.
+     * The published state of a group in a zone.
      *
-     * @param text the text of the epoch's record; null if there is none
-     * @param absent the address record sets that were seen not to exist. Deleting them anyway costs BIND a third of the time of a
-     *     large update. Another writer that adds some is either at another epoch, which the update's condition excludes, or works by
-     *     hand, which the read-back shows
+     * @param text the text of the epoch record; null if there is none
+     * @param absent the address RRsets known not to exist. Deleting them anyway costs BIND a third of the time of a
+     *     large update. If another writer adds one, either its epoch differs and the update's prerequisite fails, or it
+     *     is a manual edit and the read-back detects it
      */
     public record PublishedState(@Nullable String text, long epoch, Set<RecordKey> absent) {
         /** Copies the set. */
@@ -51,20 +51,20 @@ public final class GroupRecords {
             absent = Set.copyOf(absent);
         }
 
-        /** Reads the text of the epoch's record; null where it isn't a decimal number. */
+        /** Parses the text of the epoch record; returns null if it is not a decimal number. */
         public static @Nullable PublishedState parse(String text, Set<RecordKey> absent) {
-            // At most 19 digits, and a long: what is longer can't have come from us.
+            // An epoch is a long, so it has at most 19 digits.
             if (!text.matches("[0-9]{1,19}")) {
                 return null;
             }
             try {
                 return new PublishedState(text, Long.parseLong(text), absent);
             } catch (NumberFormatException e) {
-                return null; // 19 digits beyond a long; the caller names the text
+                return null; // overflows a long; the caller reports the text
             }
         }
 
-        /** True if there is an epoch, and it is newer than the other. */
+        /** Whether an epoch is published and is newer than {@code other}. */
         public boolean isNewerThan(long other) {
             return text != null && epoch > other;
         }
@@ -77,11 +77,11 @@ public final class GroupRecords {
     private final List<AddressRecords> names;
 
     /**
-     * Checks names and addresses.
+     * Validates names and addresses.
      *
      * @param zone the zone's absolute name
-     * @param epochTtlSeconds the TTL of the record that holds the epoch
-     * @throws IllegalArgumentException naming the value that the zone can't hold
+     * @param epochTtlSeconds the TTL of the epoch record
+     * @throws IllegalArgumentException if a value is invalid for the zone; the message includes the value
      */
     public GroupRecords(Name zone, DesiredRecords desired, int epochTtlSeconds) {
         this.zone = zone;
@@ -97,7 +97,7 @@ public final class GroupRecords {
         for (DesiredRecords.AddressName desiredName : desired.names()) {
             Name name = qualify(desiredName.name(), zone);
             if (!seen.add(name)) {
-                // The second would delete what the first added, in the same message.
+                // Within one update, the second entry would delete what the first added.
                 throw new IllegalArgumentException(
                         "name: " + name + " (is listed twice for group " + desired.group() + "; must be listed once)");
             }
@@ -143,40 +143,40 @@ public final class GroupRecords {
         }
     }
 
-    /** The types that belong to us at an address name; all others there are somebody else's and stay. */
+    /** The record types managed at an address name. Other types are left untouched. */
     public static List<Integer> addressTypes() {
         return ADDRESS_TYPES;
     }
 
-    /** The name of the record that holds the epoch. */
+    /** The name of the epoch record. */
     public Name epochName() {
         return epochName;
     }
 
-    /** The wanted epoch. */
+    /** The desired epoch. */
     public long epoch() {
         return epoch;
     }
 
-    /** The TTL of the record that holds the epoch. */
+    /** The TTL of the epoch record. */
     public int epochTtlSeconds() {
         return epochTtlSeconds;
     }
 
-    /** All address names, in the order of the wanted names. */
+    /** All address names, in the order of the desired records. */
     public List<AddressRecords> names() {
         return names;
     }
 
     /**
-     * Adds the changes that replace all records at once, on the condition that the zone still holds the given epoch. Deleting and
-     * adding are in one message: a resolver that asks in between must never get, and keep, a "no such name".
+     * Adds the changes that replace all records atomically, with the prerequisite that the zone still holds the given
+     * epoch. Deletions and additions share one message, so that no resolver can receive and cache NXDOMAIN in between.
      */
     public void addTo(Update update, PublishedState current) {
         if (current.text() == null) {
             update.absent(epochName, Type.TXT);
         } else {
-            // TTL 0: RFC 2136 2.4.2; servers answer FORMERR to any other.
+            // RFC 2136 2.4.2 requires TTL 0; servers return FORMERR otherwise.
             update.present(new TXTRecord(epochName, DClass.IN, 0, current.text()));
         }
         for (AddressRecords name : names) {
@@ -193,7 +193,7 @@ public final class GroupRecords {
         update.add(new TXTRecord(epochName, DClass.IN, epochTtlSeconds, Long.toString(epoch)));
     }
 
-    /** The state that the zone holds once the update is applied. */
+    /** The published state after the update is applied. */
     public PublishedState stateAfterUpdate() {
         Set<RecordKey> absent = new HashSet<>();
         for (AddressRecords name : names) {
@@ -206,7 +206,9 @@ public final class GroupRecords {
         return new PublishedState(Long.toString(epoch), epoch, absent);
     }
 
-    /** At most how many bytes {@link #addTo} adds. Only the zone's part of each name is sure to be a pointer. */
+    /**
+     * An upper bound on the bytes that {@link #addTo} adds. Only the zone suffix of each name is sure to be compressed.
+     */
     public int updateBytes(PublishedState current) {
         int headerBytes = recordHeaderBytes(epochName);
         int bytes = 3 * headerBytes
@@ -231,14 +233,14 @@ public final class GroupRecords {
     }
 
     /**
-     * True if this group uses one of the other names. One message can't hold both groups: the second would delete the records that the
-     * first adds.
+     * Whether this group uses any of the given names. Two such groups cannot share an update: the second would delete
+     * the records that the first adds.
      */
     public boolean sharesNames(Set<Name> others) {
         return others.contains(epochName) || names.stream().anyMatch(name -> others.contains(name.name()));
     }
 
-    /** All names, the epoch's too. */
+    /** All names, including the epoch name. */
     public Set<Name> allNames() {
         Set<Name> all = new HashSet<>();
         all.add(epochName);

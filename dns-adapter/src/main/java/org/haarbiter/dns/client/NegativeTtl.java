@@ -6,17 +6,17 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.SOARecord;
 
-/** How long resolvers keep "no such name". */
+/** Checks the zone's negative TTL, which is how long resolvers cache NXDOMAIN. */
 public final class NegativeTtl {
 
-    /** The longest advisable negative TTL: "no such name" should not outlive a switch by more than this. */
+    /** The highest recommended negative TTL: a cached NXDOMAIN should not outlive a switch by more than this. */
     private static final long MAX_SECONDS = 5;
 
     private NegativeTtl() {}
 
-    /** The problem of a negative TTL that is too long; otherwise null. */
+    /** Returns a problem if the negative TTL is too high, otherwise null. */
     public static @Nullable Problem warning(Name zone, SOARecord soa) {
-        // RFC 2308 5: the smaller of the two counts.
+        // RFC 2308 5: the smaller value applies.
         long negativeTtl = Math.min(soa.getMinimum(), soa.getTTL());
         return negativeTtl <= MAX_SECONDS
                 ? null

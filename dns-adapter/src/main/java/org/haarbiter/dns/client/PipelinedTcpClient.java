@@ -21,13 +21,13 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Message;
 
 /**
- * Sends messages one behind the other on one connection, without waiting for answers in between. The answers may come in any order
- * (RFC 7766, 6.2.1.1). It reads and writes at the same time: otherwise a server that stops reading until its answers are taken
- * would block both sides. For one thread, once.
+ * Pipelines messages on one TCP connection. Replies may arrive in any order (RFC 7766, 6.2.1.1). Reads and writes are
+ * interleaved, because a server that stops reading until its replies are consumed would otherwise deadlock the
+ * exchange. Single-use and not thread-safe.
  */
 final class PipelinedTcpClient {
 
-    /** The most messages that await an answer. Each needs an ID of its own, out of 65,536. */
+    /** The maximum number of messages in flight. Each needs a unique ID out of 65,536. */
     private static final int MAX_IN_FLIGHT = 10_000;
 
     private final InetSocketAddress server;
@@ -46,11 +46,12 @@ final class PipelinedTcpClient {
     }
 
     /**
-     * Sends the messages, and returns one reply a message, in their order. Messages that are too large for DNS aren't sent.
+     * Sends the messages and returns one reply per message, in input order. Messages that are too large for DNS are not
+     * sent.
      *
-     * @param retry whether messages that a closed connection left unanswered are resent on a new one, as long as each connection
-     *     brings some answers
-     * @param firstReplyDeadlineNanos when to give up if no answer has come by then
+     * @param retry whether to resend unanswered messages on a new connection when the server closes one, as long as
+     *     each connection yields some replies
+     * @param firstReplyDeadlineNanos the deadline for the first reply
      */
     List<DnsReply> run(boolean retry, long firstReplyDeadlineNanos, long deadlineNanos) {
         DnsReply failure = null;
@@ -65,7 +66,7 @@ final class PipelinedTcpClient {
             } catch (SocketTimeoutException e) {
                 failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "no answer by TCP");
             } catch (EOFException e) {
-                // RFC 7766 6.2.4: a server may close a connection when it likes.
+                // RFC 7766 6.2.4: a server may close a connection at any time.
                 if (!retry || replyCount == before) {
                     failure = new DnsReply(
                             DnsReply.Kind.NO_RESPONSE, null, "the connection was closed without an answer");
@@ -149,7 +150,7 @@ final class PipelinedTcpClient {
         }
     }
 
-    /** Puts whole messages into the write buffer, as long as there is room and their IDs are free. */
+    /** Adds complete messages to the write buffer while they fit and their IDs are not in flight. */
     private void fillWriteBuffer() {
         if (out.hasRemaining()) {
             return;

@@ -17,13 +17,13 @@ import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
 /**
- * The records of a group on one server, or in one file, compared with the wanted records.
+ * The records of a group on one server, or in one file, compared with the desired records.
  *
- * @param state the state as the operator sees it
- * @param detail a sentence; empty if the records match
- * @param differences the differences, name by name
- * @param published the epoch; null where there was no usable answer to that question
- * @param failedReply the reply that made the reading unusable; null where there was none
+ * @param state the state shown to the operator
+ * @param detail a message; empty if the records match
+ * @param differences the differences, per name
+ * @param published the published epoch; null if the epoch query had no usable reply
+ * @param failedReply the reply that made the read fail; null if there was none
  */
 public record RecordComparison(
         VerificationResult.State state,
@@ -36,15 +36,15 @@ public record RecordComparison(
         differences = List.copyOf(differences);
     }
 
-    /** A reading for the case that nothing usable came back. */
+    /** Creates the result of a read that got no usable reply. */
     public static RecordComparison failedReply(String detail, @Nullable DnsReply reply) {
         return new RecordComparison(VerificationResult.State.UNREACHABLE, detail, List.of(), null, reply);
     }
 
     /**
-     * Compares the existing records with the wanted records.
+     * Compares the existing records with the desired records.
      *
-     * @param lookup gives the records of a name and type, or instead a CNAME if the name has one
+     * @param lookup returns the records of a name and type, or the CNAME if the name has one
      */
     public static RecordComparison of(GroupRecords desired, Function<RecordKey, List<Record>> lookup) {
         List<Difference> differences = new ArrayList<>();
@@ -113,7 +113,7 @@ public record RecordComparison(
                     servedTtl = answer.getTTL();
                 }
             } else if (answer.getType() == Type.CNAME) {
-                // BIND and Knot answer NOERROR to an update beside a CNAME, and leave the record out.
+                // BIND and Knot return NOERROR for an update at a CNAME, but ignore the record.
                 Difference difference = new Difference(
                         name.name().toString(),
                         "address records",

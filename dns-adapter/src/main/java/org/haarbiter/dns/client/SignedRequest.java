@@ -8,8 +8,8 @@ import org.xbill.DNS.TSIG;
 import org.xbill.DNS.TSIGRecord;
 
 /**
- * One message in the form that is sent, with its signature. Made anew for each attempt: signing the same message twice puts
- * two signatures into it, which servers answer with FORMERR.
+ * A message in wire format, with its signature. Create a new one for each attempt: signing a message twice adds a
+ * second signature, which servers reject with FORMERR.
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared or printed
 public record SignedRequest(
@@ -18,24 +18,24 @@ public record SignedRequest(
         @Nullable TSIG key,
         @Nullable TSIGRecord signature) {
 
-    /** Wraps a message without a signature; any reply to it counts. */
+    /** Wraps an unsigned message; replies to it are not verified. */
     public static SignedRequest unsigned(Message message) {
         return new SignedRequest(message, message.toWire(), null, null);
     }
 
-    /** Adds the signature to the message, which mustn't have one. */
+    /** Signs the message, which must not be signed yet. */
     public static SignedRequest signed(Message message, TSIG key) {
         TSIGRecord signature = key.generate(message, message.toWire(), Rcode.NOERROR, null);
         message.addRecord(signature, Section.ADDITIONAL);
         return new SignedRequest(message, message.toWire(), key, signature);
     }
 
-    /** True where the reply carries our key's signature over this very question, or where none was asked for. */
+    /** Whether the reply is signed with the key for this exact request; always true for an unsigned request. */
     boolean verifies(Message reply, byte[] replyWire) {
         if (key == null) {
             return true;
         }
-        // A reply without a signature must not count, whatever it says: whoever can guess a port can send one.
+        // Never trust an unsigned reply: an attacker who guesses the port can send one.
         return reply.getTSIG() != null
                 && key.verify(reply, replyWire, signature) == Rcode.NOERROR
                 && reply.isVerified();

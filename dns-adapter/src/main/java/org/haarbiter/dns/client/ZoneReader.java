@@ -24,20 +24,20 @@ import org.xbill.DNS.TSIG;
 import org.xbill.DNS.Type;
 
 /**
- * Asks one server for its records, and compares them with the wanted records. Blocks the caller, within a limit; no state, any
- * thread.
+ * Queries one server and compares its records with the desired records. Blocks until the deadline at most; stateless
+ * and thread-safe.
  */
 public final class ZoneReader {
 
-    /** The size that passes everywhere without being cut (DNS Flag Day 2020). */
+    /** The UDP payload size that avoids fragmentation (DNS Flag Day 2020). */
     private static final int EDNS_BYTES = 1_232;
 
-    /** The most queries that are sent at once; each needs a random ID of its own, out of 65,536. */
+    /** The maximum queries per batch; each needs a unique random ID out of 65,536. */
     private static final int MAX_QUERIES = 20_000;
 
     /**
-     * An EDNS option for local use (RFC 6891 9). It makes a server of ours give the usual answer, which its secondaries hold, instead
-     * of a regional answer. Other servers ignore it, as they must ignore any unknown option (RFC 6891 6.1.2).
+     * A local-use EDNS option (RFC 6891 9). It makes the embedded DNS server return the default answer, which its
+     * secondaries hold, instead of a regional answer. Other servers must ignore unknown options (RFC 6891 6.1.2).
      */
     public static final int OPTION_DEFAULT_ANSWER = 65_001;
 
@@ -46,11 +46,11 @@ public final class ZoneReader {
     private ZoneReader() {}
 
     /**
-     * Reads the epochs and all names of groups, in as few round trips as possible.
+     * Reads the epochs and all records of the groups in as few round trips as possible.
      *
-     * @param key signs the queries, and only replies signed with it count; null for none
+     * @param key signs the queries and verifies the replies; null for unsigned queries
      * @param deadlineNanos on {@link System#nanoTime}
-     * @return one reading a group, in their order
+     * @return one comparison per group, in input order
      */
     public static List<RecordComparison> readAll(
             HostPort server, List<GroupRecords> groups, @Nullable TSIG key, long deadlineNanos) {
@@ -96,14 +96,14 @@ public final class ZoneReader {
     }
 
     /**
-     * A query to an authoritative server: no recursion asked for, so a resolver that stands there by mistake shows itself.
+     * Builds a non-recursive query, which exposes a resolver that is misconfigured as an authoritative server.
      *
-     * @param usedIds the IDs of the queries on the same socket; this query gets another ID, which is added
+     * @param usedIds the IDs in use on the same socket; the new query's ID is added
      */
     public static SignedRequest query(Name name, int type, Set<Integer> usedIds, @Nullable TSIG key) {
         Message query = Message.newQuery(Record.newRecord(name, type, DClass.IN));
         query.getHeader().unsetFlag(Flags.RD);
-        // Random, so that a forger must guess; and no two alike on one socket.
+        // IDs are random to hinder spoofing, and unique per socket.
         int id;
         do {
             id = RANDOM.nextInt(65_536);
@@ -130,7 +130,7 @@ public final class ZoneReader {
         return RecordComparison.of(desired, key -> answers.getOrDefault(key, List.of()));
     }
 
-    /** Why a reply tells nothing about the zone; null where it does. */
+    /** Returns why a reply is unusable, or null if it is usable. */
     private static @Nullable String unusableReason(DnsReply reply, Record question) {
         Message message = reply.message();
         if (message == null) {

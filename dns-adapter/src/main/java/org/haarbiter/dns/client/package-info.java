@@ -1,4 +1,4 @@
-/** A zone's records as providers write them and servers answer them, and the exchange of messages with DNS servers. */
+/** The DNS client, and the zone records that providers write and read back. */
 @NullMarked
 package org.haarbiter.dns.client;
 

@@ -15,18 +15,18 @@ import org.haarbiter.dns.PublishOutcome.Result;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.VerificationResult.Difference;
 
-/** A zone in this process: for tests, and for set-ups without DNS ({@code dns: memory}). Thread-safe; never blocks. */
+/** An in-memory zone, for tests and for deployments without DNS ({@code dns: memory}). Thread-safe; never blocks. */
 public final class MemoryDns implements DnsProvider {
 
-    /** How the zone answers. */
+    /** The simulated server behavior. */
     public enum Behavior {
-        /** The zone answers normally. */
+        /** Responds normally. */
         NORMAL,
-        /** The zone doesn't answer; nothing changes. */
+        /** Does not respond and applies no updates. */
         UNREACHABLE,
-        /** The zone refuses updates, but can be read. */
+        /** Rejects updates but serves reads. */
         REJECT_UPDATES,
-        /** The zone applies updates, but their answers get lost. */
+        /** Applies updates but drops their responses. */
         DROP_RESPONSES
     }
 
@@ -36,7 +36,7 @@ public final class MemoryDns implements DnsProvider {
     private Behavior behavior = Behavior.NORMAL;
     private long changeCount;
 
-    /** An empty zone. */
+    /** Creates an empty zone. */
     public MemoryDns(String zone) {
         this.zone = zone;
     }
@@ -46,23 +46,23 @@ public final class MemoryDns implements DnsProvider {
         return "memory " + zone;
     }
 
-    /** Sets how the zone answers from now on. */
+    /** Sets the behavior for subsequent calls. */
     public synchronized void setBehavior(Behavior behavior) {
         this.behavior = behavior;
     }
 
-    /** The addresses that a client gets; empty where the name doesn't exist. */
+    /** The addresses that the name resolves to; empty if it does not exist. */
     public synchronized List<String> addresses(String name) {
         AddressName stored = names.get(name);
         return stored == null ? List.of() : stored.addresses();
     }
 
-    /** The epoch that the zone holds at the given name; 0 where it holds none. */
+    /** The epoch stored at the given name; 0 if there is none. */
     public synchronized long epoch(String epochName) {
         return epochs.getOrDefault(epochName, 0L);
     }
 
-    /** How many updates changed something, since the start. */
+    /** The number of updates that changed the zone. */
     public synchronized long changeCount() {
         return changeCount;
     }
@@ -155,6 +155,6 @@ public final class MemoryDns implements DnsProvider {
 
     @Override
     public void close() {
-        // holds nothing that needs closing
+        // nothing to release
     }
 }

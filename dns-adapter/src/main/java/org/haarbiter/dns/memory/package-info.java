@@ -1,4 +1,4 @@
-/** A zone in memory, with the same rules as the real ones. */
+/** An in-memory DNS provider with the same semantics as the real ones. */
 @NullMarked
 package org.haarbiter.dns.memory;
 

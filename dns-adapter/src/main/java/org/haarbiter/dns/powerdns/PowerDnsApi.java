@@ -26,14 +26,14 @@ import org.haarbiter.common.http.BoundedBody;
 import org.haarbiter.common.tls.TlsContext;
 import org.xbill.DNS.Name;
 
-/** The requests of PowerDNS' API that are needed here, about one zone. Thread-safe; calls block until their deadline at most. */
+/** A minimal PowerDNS API client for one zone. Thread-safe; calls block until their deadline at most. */
 final class PowerDnsApi {
 
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_BYTES = 64 << 20;
     private static final int MAX_QUOTED_CHARS = 300;
 
-    /** The most names that are fetched singly. Above this, one answer with the whole zone is less work than one answer a name. */
+    /** The maximum number of names fetched individually. Above this, fetching the entire zone is cheaper. */
     private static final int MAX_NAMES = 12;
 
     private final PowerDnsApiSettings settings;
@@ -42,9 +42,9 @@ final class PowerDnsApi {
     private final ReentrantLock patchLock = new ReentrantLock();
 
     /**
-     * Creates the client; sends no request yet.
+     * Creates the client without sending any request.
      *
-     * @throws org.haarbiter.common.settings.SettingsException where the certificates can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the certificates cannot be used
      */
     PowerDnsApi(PowerDnsApiSettings settings) {
         this.settings = settings;
@@ -61,12 +61,15 @@ final class PowerDnsApi {
         return URLEncoder.encode(text, StandardCharsets.UTF_8);
     }
 
-    /** The zone's own properties: {@code kind}, {@code soa_edit_api} and others, without its records. */
+    /** Fetches the zone's properties, such as {@code kind} and {@code soa_edit_api}, without its records. */
     JsonNode getZone(long deadlineNanos) throws PowerDnsException {
         return await(send("GET", path + "?rrsets=false", ""), "GET of zone " + settings.zone(), deadlineNanos);
     }
 
-    /** Fetches all record sets of these names, in one or more answers. Each answer is like that of {@link #getZone}, with {@code rrsets}. */
+    /**
+     * Fetches all RRsets of these names in one or more responses, each like that of {@link #getZone} plus
+     * {@code rrsets}.
+     */
     List<JsonNode> getRecords(Set<Name> names, long deadlineNanos) throws PowerDnsException {
         List<CompletableFuture<HttpResponse<byte[]>>> futures = new ArrayList<>();
         if (names.size() > MAX_NAMES) {
@@ -84,8 +87,8 @@ final class PowerDnsApi {
     }
 
     /**
-     * Changes record sets, all of them or none. Only one change runs at a time: with SQLite, two changes lock each other out and get
-     * status 500.
+     * Changes RRsets atomically. Calls are serialized, because with SQLite concurrent changes lock each other out and
+     * fail with status 500.
      */
     void patch(JsonNode change, long deadlineNanos) throws PowerDnsException {
         try {
@@ -106,7 +109,7 @@ final class PowerDnsApi {
         }
     }
 
-    /** Tells the secondaries of a change; else they hear of it within PowerDNS' xfr-cycle-interval, a minute. */
+    /** Notifies the secondaries of a change; otherwise they wait for up to PowerDNS' xfr-cycle-interval, one minute. */
     void notifySecondaries(long deadlineNanos) throws PowerDnsException {
         await(send("PUT", path + "/notify", ""), "PUT of " + settings.zone() + " /notify", deadlineNanos);
     }
@@ -172,7 +175,7 @@ final class PowerDnsApi {
         try {
             body = response.body().length == 0 ? MissingNode.getInstance() : JSON.readTree(response.body());
         } catch (JacksonException e) {
-            body = MissingNode.getInstance(); // refusals are told in plain text, too
+            body = MissingNode.getInstance(); // some errors are plain text
         } catch (IOException e) {
             throw new AssertionError("Jackson reads from memory only", e);
         }

@@ -39,10 +39,11 @@ import org.xbill.DNS.Tokenizer;
 import org.xbill.DNS.Type;
 
 /**
- * A zone of PowerDNS, changed by its HTTP API; see the package for the API's limits. A group's record sets change together or not
- * at all. The read-back asks DNS servers, not the API, since only the answers to resolvers count.
+ * Updates a PowerDNS zone through its HTTP API; see the package documentation for the API's limitations. A group's
+ * RRsets change atomically. The read-back queries the DNS servers, not the API, because only what resolvers see
+ * matters.
  *
- * <p>Thread-safe. Calls block the caller for at most their limit.
+ * <p>Thread-safe. Calls block for at most their timeout.
  */
 public final class PowerDnsApiProvider implements DnsProvider {
 
@@ -55,15 +56,15 @@ public final class PowerDnsApiProvider implements DnsProvider {
     private final PowerDnsApi api;
     private final AuthoritativeServers servers;
 
-    /** True if the zone has changed, and the secondaries couldn't be told. */
+    /** Set while the secondaries have not been notified of a zone change. */
     private final AtomicBoolean notifyPending = new AtomicBoolean();
 
     private volatile boolean closed;
 
     /**
-     * Creates the provider; sends no request yet.
+     * Creates the provider without sending any request.
      *
-     * @throws org.haarbiter.common.settings.SettingsException where the certificates can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the certificates cannot be used
      */
     public PowerDnsApiProvider(PowerDnsApiSettings settings) {
         this.settings = settings;
@@ -91,7 +92,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         RecordComparison compare(GroupRecords desired) {
             return RecordComparison.of(desired, rrset -> {
                 List<Record> found = records.getOrDefault(rrset, List.of());
-                // As a DNS server would answer.
+                // Fall back to the CNAME, as a DNS server would.
                 return found.isEmpty()
                         ? records.getOrDefault(new RecordKey(rrset.name(), Type.CNAME), List.of())
                         : found;
@@ -102,8 +103,8 @@ public final class PowerDnsApiProvider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>A newer epoch stops a group only if the read before the change sees it. An epoch written between that read and the change
-     * doesn't.
+     * <p>A newer epoch blocks a group's update only if the preceding read sees it. An epoch written between the read
+     * and the update is overwritten.
      */
     @Override
     public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
@@ -125,7 +126,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         } catch (PowerDnsException e) {
             PublishOutcome outcome = toOutcome(e);
             for (GroupUpdate update : updates) {
-                // Where the names are in, only the secondaries weren't told.
+                // For published groups, the records were written and only the NOTIFY failed.
                 if (update.outcome == null || update.outcome.result() == Result.PUBLISHED) {
                     update.outcome = outcome;
                 }
@@ -134,7 +135,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return updates.stream().map(GroupUpdate::outcome).toList();
     }
 
-    /** The state of one group while it is published. */
+    /** The state of one group's update in progress. */
     private static final class GroupUpdate {
         final DesiredRecords desired;
         final @Nullable GroupRecords records;
@@ -218,7 +219,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         for (JsonNode record : rrset.path("records")) {
             String content = record.path("content").asText();
             if (record.path("disabled").asBoolean()) {
-                continue; // isn't served
+                continue; // not served
             }
             try {
                 records.add(Record.fromString(
@@ -257,8 +258,8 @@ public final class PowerDnsApiProvider implements DnsProvider {
     }
 
     /**
-     * Replaces the records of all groups in one request. If the request is refused, each half is sent separately, so that one group
-     * holds up no other.
+     * Replaces the records of all groups in one request. If its content is rejected, the batch is bisected, so that one
+     * group does not block the others.
      */
     private void replace(List<GroupUpdate> updates, boolean hasSecondaries, long deadline) {
         if (updates.isEmpty()) {
@@ -342,7 +343,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return servers.readBack(desired, timeout, (server, epochName, published) -> {});
     }
 
-    /** Checks that the API accepts this key for this zone, and reports zone settings that keep changes from being seen. */
+    /** Checks that the API accepts the key for this zone, and reports zone settings that hinder propagation. */
     @Override
     public List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         if (closed) {
@@ -375,7 +376,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return warnings;
     }
 
-    /** Closes the provider; the zone stays as it is. */
+    /** Closes the provider without changing the zone. */
     @Override
     public void close() {
         closed = true;

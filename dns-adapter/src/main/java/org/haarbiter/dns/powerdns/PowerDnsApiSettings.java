@@ -11,16 +11,17 @@ import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for a zone of PowerDNS.
+ * The settings for a PowerDNS zone.
  *
- * @param zone the zone, e.g. {@code db.example.}; a missing final dot is added
- * @param server the API's address, that of {@code webserver-address} and {@code webserver-port}
- * @param serverId the server's id in the API's paths; {@code localhost} for PowerDNS itself, another id for a program that stands
- *     for several servers
- * @param ca the authorities (PEM) that may issue the certificate of a proxy in front of the API. That certificate must name the
+ * @param zone the zone, e.g. {@code db.example.}; a missing trailing dot is added
+ * @param server the API address, from {@code webserver-address} and {@code webserver-port}
+ * @param serverId the server ID in API paths: {@code localhost} for PowerDNS itself, or another ID for a proxy that
+ *     fronts several servers
+ * @param ca the CA certificates (PEM) that verify a TLS proxy in front of the API, whose certificate must contain the
  *     address; null for HTTP
- * @param apiKey the value of PowerDNS' setting {@code api-key}
- * @param authoritativeServers every server that clients' resolvers may ask, by address; a switch is done when all of them show it
+ * @param apiKey the value of the PowerDNS setting {@code api-key}
+ * @param authoritativeServers the address of every server that client resolvers may query; a switch is complete when
+ *     all of them serve the new records
  */
 public record PowerDnsApiSettings(
         String zone,
@@ -31,16 +32,16 @@ public record PowerDnsApiSettings(
         List<HostPort> authoritativeServers)
         implements DnsSettings {
 
-    /** The server id that PowerDNS gives itself. */
+    /** The server ID that PowerDNS uses for itself. */
     public static final String DEFAULT_SERVER_ID = "localhost";
 
     private static final Pattern SERVER_ID = Pattern.compile("[A-Za-z0-9._-]{1,100}");
     private static final Pattern API_KEY = Pattern.compile("[\\x21-\\x7e]{1,1000}");
 
     /**
-     * Checks all parts.
+     * Validates all components.
      *
-     * @throws IllegalArgumentException with one line for each mistake; the key is never in it
+     * @throws IllegalArgumentException with one line per error; never includes the API key
      */
     public PowerDnsApiSettings {
         zone = DnsNameSyntax.absolute(zone);

@@ -1,16 +1,16 @@
 package org.haarbiter.dns.powerdns;
 
-/** The failure of a request, as a sentence for an operator. */
+/** A failed PowerDNS API request, with a message for the operator. */
 final class PowerDnsException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** The known fate of the request. */
+    /** What is known about the request's outcome. */
     enum Kind {
-        /** The request wasn't sent, or got a refusal that concerns every request alike. */
+        /** The request was not sent, or was rejected for a reason that applies to all requests. */
         REJECTED,
-        /** The request's content was refused. */
+        /** The request's content was rejected. */
         CONTENT_REJECTED,
-        /** The request may have been carried out, or may be yet. */
+        /** The request may have been applied, or may still be. */
         UNKNOWN
     }
 

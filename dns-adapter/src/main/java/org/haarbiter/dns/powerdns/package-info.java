@@ -1,7 +1,8 @@
 /**
- * Names in a zone of PowerDNS, by its HTTP API. The API has no compare-and-set: an epoch is read before it is replaced. That stops
- * a leader that was replaced long ago, but not a leader whose request was already under way. Old records that such a request
- * restores stay until the leader's next regular read-back. Where that isn't good enough, PowerDNS takes RFC 2136 updates as well.
+ * A DNS provider for the PowerDNS HTTP API. The API has no compare-and-set, so the epoch is read before it is replaced.
+ * That stops a long-deposed leader, but not one whose request is already in flight. Stale records written by such a
+ * request remain until the current leader's next periodic read-back. If that is unacceptable, use RFC 2136 updates,
+ * which PowerDNS also supports.
  */
 @NullMarked
 package org.haarbiter.dns.powerdns;

@@ -3,13 +3,12 @@ package org.haarbiter.dns.rfc2136;
 import org.xbill.DNS.Message;
 
 /**
- * The size limit for an update of several groups. At first it is as large as DNS allows. If an update isn't answered in time, the
- * next updates are smaller, until some are accepted again. That happens with a server that writes each record into a database.
- * Thread-safe.
+ * The size limit for a batched update. It starts at the DNS maximum, shrinks when an update times out, and grows again
+ * as updates are accepted. Timeouts occur with servers that write each record to a database. Thread-safe.
  */
 final class AdaptiveSizeLimit {
 
-    /** The size of header, zone and signature, with the longest names that they can have. */
+    /** The size of the header, zone and signature, assuming the longest possible names. */
     private static final int OVERHEAD_BYTES = 1_024;
 
     private static final int MAX_BYTES = Message.MAXLENGTH - OVERHEAD_BYTES;
@@ -17,7 +16,7 @@ final class AdaptiveSizeLimit {
 
     private int bytes = MAX_BYTES;
 
-    /** The most bytes that the records of one message may take. */
+    /** The maximum size of the records in one message, in bytes. */
     synchronized int bytes() {
         return bytes;
     }

@@ -36,15 +36,16 @@ import org.xbill.DNS.Type;
 import org.xbill.DNS.Update;
 
 /**
- * A zone that takes signed dynamic updates. Each update is a compare-and-set on the TXT record that holds the group's epoch. It is
- * applied whole, or not at all if another writer came in between. An update whose answer is lost may be applied later (TSIG lets
- * it in for 300 s). Its prerequisite then fails, unless nothing has changed since.
+ * Publishes records with TSIG-signed dynamic updates. Each update is a compare-and-set on the TXT record that holds the
+ * group's epoch: it is applied atomically, or not at all if another writer got there first. An update that gets no
+ * response may be applied later (TSIG accepts it for 300 s), but its prerequisite then fails unless nothing has changed
+ * since.
  *
- * <p>Thread-safe. Calls block the caller for at most their limit.
+ * <p>Thread-safe. Calls block for at most their timeout.
  */
 public final class Rfc2136Provider implements DnsProvider {
 
-    /** A condition that can't hold: its epoch text isn't a number, so we never write it. */
+    /** A prerequisite that never holds, because a non-numeric epoch is never written. */
     private static final PublishedState IMPOSSIBLE_STATE = new PublishedState("trial", 0, Set.of());
 
     private static final int WARM_UP_ROUNDS = 20;
@@ -55,7 +56,9 @@ public final class Rfc2136Provider implements DnsProvider {
     private final TSIG key;
     private final UpdateReplyInterpreter interpreter;
 
-    /** The zone's state as it was last seen, by epoch name. It is a hint that saves the read; the server checks it. */
+    /**
+     * The last known published state, by epoch name. Only a hint that saves a read; the server checks the prerequisite.
+     */
     private final ConcurrentHashMap<Name, PublishedState> stateCache = new ConcurrentHashMap<>();
 
     private final AdaptiveSizeLimit sizeLimit = new AdaptiveSizeLimit();
@@ -63,7 +66,7 @@ public final class Rfc2136Provider implements DnsProvider {
     private final CompletableFuture<Void> warmUp;
     private volatile boolean closed;
 
-    /** Starts to warm up in the background; a process's first update would else take some 50 ms longer. */
+    /** Starts a background warm-up, without which the first update of a process takes about 50 ms longer. */
     public Rfc2136Provider(Rfc2136Settings settings) {
         this(settings, Clock.systemUTC());
     }
@@ -98,8 +101,8 @@ public final class Rfc2136Provider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>A name without addresses loses its A and AAAA records; records of other types there are not ours, and stay. A wrong
-     * name or address gives {@link Result#REJECTED}. After {@link Result#UNKNOWN} ask again, or read back.
+     * <p>A name without addresses has its A and AAAA records deleted; other record types are left untouched. An invalid
+     * name or address returns {@link Result#REJECTED}. After {@link Result#UNKNOWN}, retry or read back.
      */
     @Override
     public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
@@ -109,8 +112,8 @@ public final class Rfc2136Provider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>The groups go in as few messages as possible, each applied whole or not at all. DNS allows 65,535 bytes, which is some 280
-     * groups of two short names. Several messages follow each other on one connection without a wait.
+     * <p>Groups are packed into as few messages as possible, each applied atomically. DNS allows 65,535 bytes, or about
+     * 280 groups with two short names each. Multiple messages are pipelined on one connection.
      */
     @Override
     public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
@@ -125,7 +128,7 @@ public final class Rfc2136Provider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>Asks as a client would: unsigned, one query for each record, by UDP, by TCP where the answer is cut.
+     * <p>Queries like a client: unsigned, one query per RRset, over UDP with TCP fallback on truncation.
      */
     @Override
     public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
@@ -135,7 +138,7 @@ public final class Rfc2136Provider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>Asks as a client would, unsigned, one query for each record, all at once: a few by UDP, many by TCP.
+     * <p>Queries like a client: unsigned, one query per RRset, all at once. Small batches use UDP, large ones TCP.
      */
     @Override
     public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
@@ -147,10 +150,10 @@ public final class Rfc2136Provider implements DnsProvider {
     }
 
     /**
-     * Obstacles to publishing these names, and zone problems that a read-back can't show, as sentences; empty if all is well. For
-     * start-up and the regular check of served names. The method sends the update with a condition that never holds, which tests key,
-     * clock and zone without changing anything. With BIND it tests the policy too; other servers may check theirs only when the
-     * condition holds.
+     * Returns problems that would block publishing these records, and zone problems that a read-back cannot detect;
+     * empty if there are none. Used at startup and by the periodic verification. Sends the update with a prerequisite
+     * that never holds, which tests the key, clock and zone without changing anything. With BIND it also tests the
+     * update policy; other servers may check theirs only if the prerequisite holds.
      */
     @Override
     public List<Problem> warnings(DesiredRecords desired, Duration timeout) {
@@ -203,7 +206,7 @@ public final class Rfc2136Provider implements DnsProvider {
                 .get(0);
     }
 
-    /** Runs the code path of an update, so that its classes, the HMAC and the sockets are ready. Changes nothing anywhere. */
+    /** Exercises the update path to load its classes and initialize the HMAC and sockets. Does not modify the zone. */
     private void warmUp() {
         DesiredRecords example = new DesiredRecords(
                 "warm-up",
@@ -215,12 +218,12 @@ public final class Rfc2136Provider implements DnsProvider {
             ZoneReader.readAll(settings.updateServer(), List.of(records), key, System.nanoTime() + WARM_UP_NANOS);
             List<Problem> problems = warnings(example, Duration.ofNanos(WARM_UP_NANOS));
             if (!problems.isEmpty()) {
-                return; // no use in going on; whoever publishes or checks is told
+                return; // the next publish or check reports the problem
             }
         }
     }
 
-    /** True once the warm-up that the constructor started has ended, whether or not the server answered. */
+    /** Whether the warm-up has finished, successfully or not. */
     boolean isWarm() {
         return warmUp.isDone();
     }

@@ -10,14 +10,14 @@ import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.client.DnsNameSyntax;
 
 /**
- * A zone that takes dynamic updates.
+ * The settings for a zone that accepts dynamic updates.
  *
- * @param zone the zone, e.g. {@code db.example.}; a missing final dot is added, letters become small
- * @param updateServer the one server that takes updates, by address. One only: two servers on one database don't see each
- *     other's prerequisites (measured with PowerDNS), so the epoch would not fence
- * @param authoritativeServers every server that clients' resolvers may ask, by address; a switch is done when all of them
- *     show it
- * @param keyName the TSIG key's name as the servers have it
+ * @param zone the zone, e.g. {@code db.example.}; converted to lower case, and a missing trailing dot is added
+ * @param updateServer the address of the single server that accepts updates. Two servers on one database do not see
+ *     each other's prerequisites (measured with PowerDNS), so the epoch would not fence
+ * @param authoritativeServers the address of every server that client resolvers may query; a switch is complete when
+ *     all of them serve the new records
+ * @param keyName the TSIG key name configured on the servers
  * @param algorithm {@code hmac-sha256}, or hmac-sha1, -sha224, -sha384, -sha512
  * @param secret the key in base64, as in the server's {@code key} block
  * @param epochTtlSeconds TTL of the TXT record that holds the epoch, 0 to 86400
@@ -32,16 +32,16 @@ public record Rfc2136Settings(
         int epochTtlSeconds)
         implements DnsSettings {
 
-    /** The algorithm that is used if no other is asked for. */
+    /** The default TSIG algorithm. */
     public static final String DEFAULT_ALGORITHM = "hmac-sha256";
 
     private static final List<String> ALGORITHMS =
             List.of("hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512");
 
     /**
-     * Checks all parts.
+     * Validates all components.
      *
-     * @throws IllegalArgumentException with one line for each mistake; the secret is never in it
+     * @throws IllegalArgumentException with one line per error; never includes the secret
      */
     public Rfc2136Settings {
         zone = DnsNameSyntax.absolute(zone);
@@ -71,7 +71,7 @@ public record Rfc2136Settings(
         try {
             return Base64.getDecoder().decode(secret.strip()).length > 0;
         } catch (IllegalArgumentException e) {
-            return false; // said by the caller, without the secret, which the exception may quote
+            return false; // the caller reports it; the exception may quote the secret
         }
     }
 

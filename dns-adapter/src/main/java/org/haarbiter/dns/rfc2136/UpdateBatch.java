@@ -25,19 +25,22 @@ import org.xbill.DNS.TSIG;
 import org.xbill.DNS.Update;
 
 /**
- * Brings some groups' names into the zone, in rounds. Each round reads the unknown epochs, sends the remaining groups in as few
- * messages as possible, and judges the replies. A message with several groups is applied whole or not at all. If one group's epoch
- * makes it fail, the next round's read tells which group. If the server refuses it without naming the group, the message is halved
- * until that group is alone. For one thread, once.
+ * Publishes the records of several groups in rounds. Each round reads the unknown epochs, sends the remaining groups in
+ * as few messages as possible, and evaluates the replies. A message is applied atomically. If one group's epoch
+ * prerequisite fails, the next round's read identifies the group. If the server rejects a message without identifying
+ * the group, the message is bisected until that group is isolated. Single-use and not thread-safe.
  */
 final class UpdateBatch {
 
-    /** The limit on rounds. Each lost race means that another writer won, and a message of 65,535 bytes is halved ten times at most. */
+    /**
+     * The round limit. Each lost race means that another writer succeeded, and bisecting a 65,535-byte message takes at
+     * most ten rounds.
+     */
     private static final int MAX_ROUNDS = 16;
 
     private static final long MIN_ATTEMPT_NANOS = 100_000_000L;
 
-    /** The state of one group while it is published. */
+    /** The state of one group's update in progress. */
     private static final class GroupUpdate {
         final DesiredRecords desired;
         final @Nullable GroupRecords records;
@@ -45,10 +48,10 @@ final class UpdateBatch {
         @Nullable
         PublishedState published;
 
-        /** The most groups that this group's message may hold. */
+        /** The maximum number of groups in the message that carries this group. */
         int maxBatchSize = Integer.MAX_VALUE;
 
-        /** The outcome to report for an update of ours that may yet be applied. */
+        /** The outcome to report if a sent update may still be applied. */
         @Nullable
         PublishOutcome uncertainOutcome;
 
@@ -88,9 +91,9 @@ final class UpdateBatch {
     private final List<GroupUpdate> groups = new ArrayList<>();
 
     /**
-     * Creates a publication that knows only the remembered state of the zone.
+     * Creates a batch that starts from the cached zone state.
      *
-     * @param stateCache the zone's state as it was last seen; kept up to date
+     * @param stateCache the last known published state; updated by this batch
      */
     UpdateBatch(
             Rfc2136Settings settings,
@@ -111,7 +114,7 @@ final class UpdateBatch {
         this.deadline = started + timeout.toNanos();
     }
 
-    /** Publishes the groups, and returns one outcome a group, in their order. */
+    /** Publishes the groups and returns one outcome per group, in input order. */
     List<PublishOutcome> run(List<DesiredRecords> desiredGroups) {
         for (DesiredRecords desired : desiredGroups) {
             try {
@@ -140,15 +143,14 @@ final class UpdateBatch {
     }
 
     /**
-     * Reads the zone for the groups whose state is unsure. No group is refused because of a remembered epoch: an operator may have
-     * reset the zone.
+     * Reads the zone for groups whose state is uncertain. A cached epoch never causes a rejection, because an operator
+     * may have reset the zone.
      */
     private void readUnknownStates() {
         List<GroupUpdate> unknown = new ArrayList<>();
         for (GroupUpdate group : groups) {
-            // Where the epoch stands there already, mostly all else does: PowerDNS would count the same records once
-            // more
-            // as a change, and hand the zone out.
+            // If the epoch is already published, the records usually are too. Read first, because PowerDNS would treat
+            // identical records as a change and trigger a zone transfer.
             if (group.outcome == null
                     && (group.published == null
                             || group.published.epoch() >= group.records().epoch())) {
@@ -183,7 +185,7 @@ final class UpdateBatch {
                                 + " was changed",
                         published.epoch());
             } else if (comparison.state() == VerificationResult.State.MATCHES) {
-                group.outcome = new PublishOutcome(Result.PUBLISHED, ""); // also where only the answer was lost
+                group.outcome = new PublishOutcome(Result.PUBLISHED, ""); // also if only the response was lost
             }
         }
     }
@@ -193,13 +195,13 @@ final class UpdateBatch {
         if (message == null
                 || UpdateReplyInterpreter.isAccepted(reply)
                 || UpdateReplyInterpreter.isPrerequisiteFailure(reply)) {
-            // Silence, or an answer that isn't a refusal but can't be used (no authority).
+            // No response, or one that is unusable (non-authoritative) but not a rejection.
             return new PublishOutcome(Result.UNKNOWN, server + ": " + detail);
         }
         return interpreter.outcome(reply);
     }
 
-    /** The remaining groups, in order, split into messages that are small enough. */
+    /** Splits the remaining groups, in order, into messages within the size limits. */
     private List<List<GroupUpdate>> splitIntoMessages() {
         List<List<GroupUpdate>> messages = new ArrayList<>();
         List<GroupUpdate> message = new ArrayList<>();
@@ -254,7 +256,9 @@ final class UpdateBatch {
         }
     }
 
-    /** The deadline of one try: a third of the limit. So one lost datagram leaves time for a read and another try. */
+    /**
+     * The deadline of one attempt: a third of the timeout, so that a lost datagram leaves time for a read and a retry.
+     */
     private long attemptDeadline() {
         long now = System.nanoTime();
         return Math.min(deadline - now, Math.max(timeout.toNanos() / 3, MIN_ATTEMPT_NANOS)) + now;
@@ -280,7 +284,7 @@ final class UpdateBatch {
             PublishOutcome uncertainOutcome = uncertainOutcome(reply, System.nanoTime() - started);
             message.forEach(group -> group.uncertainOutcome = uncertainOutcome);
         } else if (UpdateReplyInterpreter.isPrerequisiteFailure(reply)) {
-            return; // the next look tells whose
+            return; // the next read identifies the group
         } else if (message.size() > 1 && interpreter.mayConcernOneGroup(reply)) {
             message.forEach(group -> group.maxBatchSize = (message.size() + 1) / 2);
         } else {

@@ -12,7 +12,7 @@ import org.xbill.DNS.Message;
 import org.xbill.DNS.Rcode;
 import org.xbill.DNS.TSIGRecord;
 
-/** Interprets a server's reply to a signed message, and says what an operator should do about it. */
+/** Translates a server's reply to a signed message into an outcome and a remedy for the operator. */
 final class UpdateReplyInterpreter {
 
     private final Rfc2136Settings settings;
@@ -23,7 +23,7 @@ final class UpdateReplyInterpreter {
         this.clock = clock;
     }
 
-    /** True if the reply's code says "the prerequisite doesn't hold". Only these codes indicate another writer. */
+    /** Whether the response code reports a failed prerequisite. Only these codes indicate another writer. */
     static boolean isPrerequisiteFailure(DnsReply reply) {
         Message message = reply.message();
         if (reply.kind() != DnsReply.Kind.ANSWERED || message == null) {
@@ -40,7 +40,7 @@ final class UpdateReplyInterpreter {
                 && message.getHeader().getRcode() == Rcode.NOERROR;
     }
 
-    /** True if the update may yet be applied, or may have been: only a read of the zone can tell. */
+    /** Whether the update may have been applied or may still be, which only a read of the zone can determine. */
     static boolean isUncertain(DnsReply reply) {
         Message message = reply.message();
         return switch (reply.kind()) {
@@ -60,8 +60,8 @@ final class UpdateReplyInterpreter {
     }
 
     /**
-     * True if the refusal of a message with several groups may be due to one group's records. Examples are a name that the key may not
-     * change, or a CNAME beside it. Trouble with the key or the zone concerns all groups alike.
+     * Whether the rejection of a batched update may be caused by one group's records, such as a name that the key may
+     * not change or a conflicting CNAME. Key and zone errors affect all groups.
      */
     boolean mayConcernOneGroup(DnsReply reply) {
         Message message = reply.message();
@@ -72,7 +72,7 @@ final class UpdateReplyInterpreter {
         return rcode == Rcode.REFUSED || rcode == Rcode.NOTZONE || rcode == Rcode.FORMERR;
     }
 
-    /** The outcome for a reply that is neither taken nor a prerequisite failure. */
+    /** The outcome for a reply that is neither an acceptance nor a prerequisite failure. */
     PublishOutcome outcome(DnsReply reply) {
         HostPort server = settings.updateServer();
         Message message = reply.message();
@@ -152,7 +152,10 @@ final class UpdateReplyInterpreter {
         };
     }
 
-    /** The offset of the server's clock from ours. RFC 8945 5.2.3 puts the server's time, 48 bits of seconds, into the refusal. */
+    /**
+     * Describes the server's clock offset. A BADTIME response carries the server's time as 48 bits of seconds (RFC 8945
+     * 5.2.3).
+     */
     private String describeClockOffset(@Nullable TSIGRecord signature) {
         byte[] serverTime = signature == null ? null : signature.getOther();
         if (serverTime == null || serverTime.length != 6) {
@@ -167,7 +170,7 @@ final class UpdateReplyInterpreter {
         return Math.abs(aheadSeconds) + " s " + (aheadSeconds >= 0 ? "ahead of" : "behind") + " this machine's";
     }
 
-    /** The advice to check every part of the key. An unsigned refusal doesn't tell which part is wrong. */
+    /** The remedy for an unsigned rejection, which does not reveal which part of the key is wrong. */
     private String keyRemedy() {
         return "check key name " + settings.keyName() + ", its secret and algorithm (" + settings.algorithm()
                 + "), the clocks of both machines";

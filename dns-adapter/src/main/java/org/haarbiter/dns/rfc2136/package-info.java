@@ -1,6 +1,6 @@
 /**
- * Names in a zone that takes signed dynamic updates (RFC 2136, TSIG: RFC 8945): BIND, Knot, PowerDNS. Every update carries the
- * group's epoch as a prerequisite, so an update that comes late or from a replaced leader changes nothing.
+ * A DNS provider for signed dynamic updates (RFC 2136, TSIG: RFC 8945), for BIND, Knot and PowerDNS. Every update
+ * carries the group's epoch as a prerequisite, so a delayed update or one from a deposed leader has no effect.
  */
 @NullMarked
 package org.haarbiter.dns.rfc2136;

@@ -45,15 +45,17 @@ import org.slf4j.LoggerFactory;
 import org.xbill.DNS.Address;
 
 /**
- * An authoritative DNS server, over UDP and TCP. It knows only the contents that {@link #serve} was given. It answers SERVFAIL for
- * a zone until then, and while {@link #markNotCaughtUp} holds. A serial number that isn't newer never replaces the served contents.
- * Threads: {@link #start} and {@link #close} are for one thread; any thread may call the other methods.
+ * An authoritative DNS server over UDP and TCP. It serves only the contents passed to {@link #serve}, and returns
+ * SERVFAIL for a zone until then and while {@link #markNotCaughtUp} is in effect. Contents are replaced only by a newer
+ * serial.
+ *
+ * <p>Call {@link #start} and {@link #close} from one thread; the other methods are thread-safe.
  */
 public final class AuthoritativeServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthoritativeServer.class);
 
     private static final int BACKLOG = 1_024;
-    /** The number of datagrams received at once, if the kernel supports that: a batch costs one call. */
+    /** The number of datagrams received per system call, if the kernel supports batching. */
     private static final int DATAGRAMS_PER_BATCH = 64;
 
     private static final int BATCHES_PER_READ = 16;
@@ -83,15 +85,16 @@ public final class AuthoritativeServer implements AutoCloseable {
     private final ConnectionLimits tcpLimits;
     private volatile Catalog catalog;
 
-    /** True once the server has started. This field and the next are guarded by this. */
+    /** Whether the server has started. This field and {@code ready} are guarded by {@code this}. */
     private boolean started;
 
     private boolean ready = true;
 
     /**
-     * Creates the server; opens nothing yet.
+     * Creates the server without opening any socket.
      *
-     * @param staleness asked for each query of {@link ZoneContents#STATE_NAME}, by any thread; must not wait and must not throw
+     * @param staleness called from any thread for each query of {@link ZoneContents#STATE_NAME}; must not block or
+     *     throw
      */
     public AuthoritativeServer(DnsServerSettings settings, Supplier<Staleness> staleness) {
         this(settings, staleness, Ticker.SYSTEM, Epoll.isAvailable());
@@ -122,7 +125,7 @@ public final class AuthoritativeServer implements AutoCloseable {
                 settings.threads(),
                 new DefaultThreadFactory("dns-server", true),
                 epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
-        // Of 1 MB chunks, one arena a thread: a batch and its responses have 200 KB at most.
+        // 1 MB chunks and one arena per thread: a batch and its responses need at most 200 KB.
         this.allocator = new PooledByteBufAllocator(true, 0, settings.threads(), 8_192, 7, 256, 64, true);
         this.notifyLoop = new MultiThreadIoEventLoopGroup(
                 1, new DefaultThreadFactory("dns-notify", true), NioIoHandler.newFactory());
@@ -141,9 +144,9 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /**
-     * Reads the regions file, opens all sockets and begins to answer.
+     * Reads the regions file, opens all sockets and starts serving.
      *
-     * @throws IOException naming the file and its mistakes, or the address that can't be listened at; nothing is open then
+     * @throws IOException if the regions file is invalid or an address cannot be bound; no socket is left open
      */
     public void start() throws IOException {
         try {
@@ -173,13 +176,14 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     private void listen(InetSocketAddress address) throws IOException {
-        // One socket a thread, between which the kernel shares the clients out, where it can.
+        // With epoll, one socket per thread; the kernel distributes clients among them.
         int sockets = epoll ? settings.threads() : 1;
         for (int i = 0; i < sockets; i++) {
             Bootstrap udp = new Bootstrap()
                     .group(loops)
                     .channel(epoll ? EpollDatagramChannel.class : NioDatagramChannel.class)
-                    // The usual allocator would fetch, and clear, new memory for each batch: it pools nothing as large.
+                    // The default allocator does not pool buffers this large, so it would allocate and zero memory for
+                    // each batch.
                     .option(ChannelOption.ALLOCATOR, allocator)
                     .option(ChannelOption.SO_RCVBUF, SOCKET_BUFFER_BYTES)
                     .option(ChannelOption.SO_SNDBUF, SOCKET_BUFFER_BYTES)
@@ -230,14 +234,14 @@ public final class AuthoritativeServer implements AutoCloseable {
         channels.add(future.channel());
     }
 
-    /** The limits of TCP connections. */
+    /** The TCP connection limits. */
     public ConnectionLimits tcpLimits() {
         return tcpLimits;
     }
 
     private void accept(Channel channel) {
         if (!(channel.remoteAddress() instanceof InetSocketAddress client)) {
-            channel.close(); // gone already
+            channel.close(); // already disconnected
             return;
         }
         String address = client.getAddress().getHostAddress();
@@ -254,9 +258,9 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /**
-     * Serves these contents from now on, unless the served contents are at least as new; secondaries are notified.
+     * Starts serving these contents and notifies the secondaries, unless the served contents are at least as new.
      *
-     * @throws IllegalArgumentException where the zone or one of its regions isn't in the settings
+     * @throws IllegalArgumentException if the zone or one of its regions is not configured
      */
     public synchronized ServeOutcome serve(ZoneContents contents) {
         Catalog.Zone zone = catalog.zone(contents.origin());
@@ -293,9 +297,9 @@ public final class AuthoritativeServer implements AutoCloseable {
     }
 
     /**
-     * Answers only SERVFAIL from now on, with the reason.
+     * Makes the server return SERVFAIL with the given reason.
      *
-     * @param message the reason for clients, not empty; 200 letters of it are sent
+     * @param message the reason for clients; not blank, truncated to 200 characters
      */
     public synchronized void markNotCaughtUp(String message) {
         if (message.isBlank()) {
@@ -305,7 +309,9 @@ public final class AuthoritativeServer implements AutoCloseable {
         catalog = catalog.notReadyReason(message.substring(0, Math.min(MAX_MESSAGE_CHARS, message.length())));
     }
 
-    /** Answers again, from the contents that were served last. Secondaries are notified, since they may have asked in vain. */
+    /**
+     * Resumes serving the latest contents. Notifies the secondaries, because their queries may have failed meanwhile.
+     */
     public synchronized void markCaughtUp() {
         catalog = catalog.notReadyReason("");
         ready = true;
@@ -335,12 +341,12 @@ public final class AuthoritativeServer implements AutoCloseable {
         }
     }
 
-    /** The counts since the start. */
+    /** The counters since startup. */
     public DnsServerMetrics.Snapshot metrics() {
         return metrics.snapshot();
     }
 
-    /** The serial number that each zone is served at; zones that nothing was handed over for are missing. */
+    /** The served serial of each zone; zones without contents are omitted. */
     public SortedMap<String, Long> serials() {
         TreeMap<String, Long> serials = new TreeMap<>();
         for (Catalog.Zone zone : catalog.zones()) {
@@ -356,21 +362,21 @@ public final class AuthoritativeServer implements AutoCloseable {
         return notifier.states();
     }
 
-    /** How many TCP connections are open. */
+    /** The number of open TCP connections. */
     public int connections() {
         return tcpLimits.connections();
     }
 
-    /** The problem with the regions file that keeps an older version in force; empty if there is none. */
+    /** The error that prevented reloading the regions file, leaving the previous version in effect; empty if none. */
     public String regionsError() {
         return regionsFile == null ? "" : regionsFile.failure();
     }
 
-    /** Stops to answer, and frees the ports; returns when that is done. */
+    /** Stops serving and blocks until the ports are released. */
     @Override
     public void close() {
         for (Channel channel : channels) {
-            // First, by itself: a connection that is accepted while its thread ends can keep the port from being freed.
+            // Close the listeners first: a connection accepted during thread shutdown can keep the port bound.
             channel.close().awaitUninterruptibly();
         }
         transferHandler.close();
@@ -378,7 +384,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         notifyLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
     }
 
-    /** The objects that all connections of one thread share: only one connection is at work at a time. */
+    /** State shared by all connections of one thread, which handles one connection at a time. */
     private static final class ThreadState {
         final QueryResponder responder;
         final byte[] response = new byte[QueryResponder.MAX_BYTES];

@@ -6,15 +6,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All data that queries are answered from, at one moment. Immutable; any thread.
+ * A snapshot of all data used to answer queries. Immutable.
  *
- * @param zones the zones, longest names first, so that the first match is the closest
- * @param regions which addresses are in which region
- * @param notReadyReason why this server doesn't answer, as a sentence; empty where it does
+ * @param zones the zones, longest name first, so that the first match is the closest
+ * @param regions maps addresses to regions
+ * @param notReadyReason why the server is not ready to answer; empty if it is ready
  */
 record Catalog(List<Zone> zones, RegionTable regions, String notReadyReason) {
 
-    /** A zone that this server is responsible for, whether or not it has the contents yet. */
+    /** A configured zone, with or without contents. */
     static final class Zone {
         final String name;
         final byte[] origin;
@@ -36,7 +36,7 @@ record Catalog(List<Zone> zones, RegionTable regions, String notReadyReason) {
         zones = List.copyOf(sorted);
     }
 
-    /** The zone of exactly this name; null where there is none. */
+    /** The zone with exactly this name, or null. */
     @Nullable
     Zone zone(String name) {
         for (Zone zone : zones) {

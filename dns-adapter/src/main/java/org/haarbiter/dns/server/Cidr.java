@@ -7,11 +7,11 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
 /**
- * A network of addresses. All addresses count as 128 bits here, IPv4 ones as {@code ::ffff:a.b.c.d}. A value; any thread.
+ * An IP network. All addresses are stored as 128 bits, with IPv4 mapped to {@code ::ffff:a.b.c.d}. Immutable.
  *
- * @param high the first 64 bits of its first address
- * @param low the last 64 bits of its first address
- * @param prefixBits how many bits its addresses share, 0 to 128
+ * @param high the first 64 bits of the network address
+ * @param low the last 64 bits of the network address
+ * @param prefixBits the prefix length, 0 to 128
  */
 public record Cidr(long high, long low, int prefixBits) {
 
@@ -19,9 +19,9 @@ public record Cidr(long high, long low, int prefixBits) {
     static final int IPV4_BITS = 96;
 
     /**
-     * Reads {@code 10.1.0.0/16} or {@code fd00:1::/32}; an address alone is a network of one.
+     * Parses {@code 10.1.0.0/16} or {@code fd00:1::/32}; a bare address is a single-host network.
      *
-     * @throws IllegalArgumentException naming the text and what was expected
+     * @throws IllegalArgumentException if the text is not a valid network
      */
     public static Cidr parse(String text) {
         Cidr network = tryParse(text);
@@ -91,7 +91,7 @@ public record Cidr(long high, long low, int prefixBits) {
         return prefixBits >= IPV4_BITS && high == 0 && (low & ~0xffff_ffffL) == IPV4_LOW;
     }
 
-    /** True if one of the networks holds the address. */
+    /** Whether any of the networks contains the address. */
     static boolean anyContains(List<Cidr> networks, long addressHigh, long addressLow) {
         for (int i = 0; i < networks.size(); i++) {
             if (networks.get(i).contains(addressHigh, addressLow)) {
@@ -101,7 +101,7 @@ public record Cidr(long high, long low, int prefixBits) {
         return false;
     }
 
-    /** {@code ADDRESS/BITS}; {@link #parse} reads it back. */
+    /** Formats the network as {@code ADDRESS/BITS}, which {@link #parse} accepts. */
     @Override
     public String toString() {
         byte[] address = new byte[isIpv4() ? 4 : 16];

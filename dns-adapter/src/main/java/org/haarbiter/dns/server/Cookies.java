@@ -1,8 +1,8 @@
 package org.haarbiter.dns.server;
 
 /**
- * Server cookies in the form that all servers with the same secret understand (RFC 9018). They prove that a client receives the
- * packets sent to its address. Immutable; any thread.
+ * Creates and verifies server cookies that interoperate between servers with the same secret (RFC 9018). A valid cookie
+ * proves that the client receives packets sent to its address. Immutable.
  */
 final class Cookies {
 
@@ -19,7 +19,7 @@ final class Cookies {
     private final long key1;
 
     /**
-     * Creates the cookie maker.
+     * Creates the cookie generator.
      *
      * @param secret the secret, 16 bytes
      */
@@ -34,8 +34,8 @@ final class Cookies {
     /**
      * Writes the server cookie for a client cookie.
      *
-     * @param cookie the array with the 8 bytes of the client cookie, and room for 16 more behind them
-     * @param seconds the time in seconds since 1970
+     * @param cookie holds the 8-byte client cookie, followed by space for 16 more bytes
+     * @param seconds the Unix time in seconds
      */
     void write(byte[] cookie, int offset, long high, long low, long seconds) {
         cookie[offset + 8] = VERSION;
@@ -49,7 +49,7 @@ final class Cookies {
         }
     }
 
-    /** True where 24 bytes are a client cookie and the server cookie that was made for it, at this address, not long ago. */
+    /** Whether the 24 bytes are a client cookie and an unexpired server cookie issued for it and this address. */
     boolean isValid(byte[] cookie, int offset, long high, long low, long seconds) {
         if (cookie[offset + 8] != VERSION) {
             return false;
@@ -60,7 +60,7 @@ final class Cookies {
                 && readLongLe(cookie, offset + 16) == hash(cookie, offset, high, low);
     }
 
-    /** True where a valid cookie is so young that the client may keep it. */
+    /** Whether a valid cookie is recent enough not to need renewal. */
     boolean isFresh(byte[] cookie, int offset, long seconds) {
         return age(cookie, offset, seconds) <= RENEW_AGE_SECONDS;
     }
@@ -112,7 +112,7 @@ final class Cookies {
             v0 ^= word;
         }
 
-        /** The hash; {@code tail} holds the bytes behind the last whole word. */
+        /** Returns the hash; {@code tail} holds the bytes after the last full word. */
         long finish(long tail, int length) {
             update(tail | ((long) length << 56));
             v2 ^= 0xff;

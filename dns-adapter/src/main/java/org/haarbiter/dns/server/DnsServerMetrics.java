@@ -6,7 +6,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.LongAdder;
 
-/** The server's counters, all since its start. Any thread. */
+/** The server's counters since startup. Thread-safe. */
 public final class DnsServerMetrics {
 
     private static final int RCODES = 24;
@@ -38,7 +38,7 @@ public final class DnsServerMetrics {
 
     final LongAdder udpQueries = new LongAdder();
     final LongAdder tcpQueries = new LongAdder();
-    /** The packets that can't be answered: they have no header, or are responses themselves. */
+    /** Packets that get no response because they lack a header or are responses themselves. */
     final LongAdder unanswerable = new LongAdder();
 
     final LongAdder malformed = new LongAdder();
@@ -70,18 +70,18 @@ public final class DnsServerMetrics {
     }
 
     /**
-     * All counts at one moment, or nearly: queries go on meanwhile.
+     * A snapshot of all counters. It is not atomic, because queries continue while it is taken.
      *
-     * @param udpQueries packets that came by UDP
-     * @param tcpQueries messages that came by TCP
-     * @param responsesByRcode what was answered, by the name of the code; codes that were never used are missing
-     * @param unanswerable packets without a whole header, and responses that came unasked: neither gets an answer
-     * @param malformed queries that were answered by FORMERR, and TCP messages too long to be one
-     * @param truncated responses that didn't fit into a packet, so that the client must come by TCP
-     * @param dropped the queries and responses that a limit or a fault held back
-     * @param transfers the transfers of zones, and the notifications that set them off
-     * @param badSignatures queries with an unknown key, a wrong signature or a wrong time
-     * @param internalErrors queries without an answer because of a defect of this program
+     * @param udpQueries packets received over UDP
+     * @param tcpQueries messages received over TCP
+     * @param responsesByRcode responses by RCODE name; unused codes are omitted
+     * @param unanswerable ignored packets: those without a complete header, and unsolicited responses
+     * @param malformed queries answered with FORMERR, and TCP messages too long to be a query
+     * @param truncated responses that did not fit into a packet, so that the client must retry over TCP
+     * @param dropped queries and responses dropped because of a limit or an error
+     * @param transfers zone transfers and NOTIFY messages
+     * @param badSignatures queries with an unknown key, an invalid signature or a bad timestamp
+     * @param internalErrors queries left unanswered because of an internal error
      */
     public record Snapshot(
             long udpQueries,
@@ -95,32 +95,32 @@ public final class DnsServerMetrics {
             long badSignatures,
             long internalErrors) {
         /**
-         * The queries and responses that a limit or a fault held back.
+         * Queries and responses dropped because of a limit or an error.
          *
-         * @param rateSlipped responses in whose stead the rate limit sent an empty, truncated one
-         * @param rateDropped responses that the rate limit held back
-         * @param overloadDropped packets that weren't looked at, or not answered, because a queue was full
-         * @param sendFailures responses that the kernel didn't take
-         * @param tcpRejected connections closed at once because there were too many
+         * @param rateSlipped responses that the rate limiter replaced with an empty, truncated one
+         * @param rateDropped responses that the rate limiter dropped
+         * @param overloadDropped packets not processed or not answered because a queue was full
+         * @param sendFailures responses that the kernel did not accept
+         * @param tcpRejected connections closed immediately because of the connection limit
          */
         public record Dropped(
                 long rateSlipped, long rateDropped, long overloadDropped, long sendFailures, long tcpRejected) {}
 
         /**
-         * The transfers of zones, and the notifications that set them off.
+         * Zone transfers and the NOTIFY messages that trigger them.
          *
-         * @param full zones sent as a whole
-         * @param incremental changes of a zone sent
-         * @param failed transfers that began and didn't come to their end
-         * @param rejected transfers that weren't allowed
-         * @param notifiesSent notifications sent, repetitions included
-         * @param notifyFailures notifications that a secondary didn't acknowledge in all attempts, or refused
+         * @param full full transfers sent
+         * @param incremental incremental transfers sent
+         * @param failed transfers that started but did not complete
+         * @param rejected transfers that were denied
+         * @param notifiesSent NOTIFY messages sent, including retries
+         * @param notifyFailures NOTIFY messages that a secondary rejected, or did not acknowledge after all retries
          */
         public record Transfers(
                 long full, long incremental, long failed, long rejected, long notifiesSent, long notifyFailures) {}
     }
 
-    /** Reads all counts. */
+    /** Reads all counters. */
     public Snapshot snapshot() {
         TreeMap<String, Long> rcodes = new TreeMap<>();
         for (int i = 0; i < RCODES; i++) {

@@ -25,18 +25,19 @@ import org.xbill.DNS.Address;
 /**
  * The settings of the authoritative server.
  *
- * @param listen the addresses to answer at, by UDP and TCP. They must be addresses of this machine, and none may be "any": a
- *     machine with several addresses would answer from another address than was asked
- * @param threads the number of threads that answer queries, 1 to 64
- * @param serverId the identity that the server tells a client on request (NSID, {@code id.server}); empty for none
- * @param zones the zones that the server answers for, by name in lower case with a final dot
- * @param keys the signing keys, by name
- * @param rateLimit how many responses go out by UDP
- * @param tcp the limits of connections by TCP
- * @param cookieSecret 16 bytes as 32 hexadecimal digits, the same for all servers of one address; empty for a random secret
- * @param regions the regions that answers may differ by
- * @param regionsFile lines of {@code NETWORK REGION}; null where no answers differ by region
- * @param clientSubnetFrom resolvers that are believed when they tell their client's network
+ * @param listen the local addresses to listen on, over UDP and TCP. Wildcard addresses are not allowed, because a
+ *     multihomed host could respond from a different address than the one queried
+ * @param threads the number of query threads, 1 to 64
+ * @param serverId the identity returned for NSID and {@code id.server}; empty for none
+ * @param zones the served zones, by lower-case name with a trailing dot
+ * @param keys the TSIG keys, by name
+ * @param rateLimit the UDP response rate limit
+ * @param tcp the TCP connection limits
+ * @param cookieSecret 16 bytes as 32 hexadecimal digits, identical on all servers that share an address; empty for a
+ *     random secret
+ * @param regions the regions that can have their own answers
+ * @param regionsFile a file with lines of {@code NETWORK REGION}; null if there are no regional answers
+ * @param clientSubnetFrom the resolvers whose EDNS Client Subnet option is trusted
  */
 public record DnsServerSettings(
         List<HostPort> listen,
@@ -63,8 +64,8 @@ public record DnsServerSettings(
     /**
      * The settings of one zone.
      *
-     * @param transferKeys the keys whose signature allows a client to copy the zone
-     * @param transferNetworks the networks whose clients may copy the zone without a signature
+     * @param transferKeys the TSIG keys that authorize a zone transfer
+     * @param transferNetworks the networks whose clients may transfer the zone without a signature
      * @param secondaries the servers that are notified of each change
      */
     public record Zone(List<String> transferKeys, List<Cidr> transferNetworks, List<Secondary> secondaries) {
@@ -75,35 +76,37 @@ public record DnsServerSettings(
             secondaries = List.copyOf(secondaries);
         }
 
-        /** The settings of a zone that nobody may copy. */
+        /** The settings of a zone that allows no transfers. */
         public static Zone noTransfers() {
             return new Zone(List.of(), List.of(), List.of());
         }
     }
 
     /**
-     * A server that holds a copy of the zone.
+     * A secondary server of the zone.
      *
-     * @param address the address at which it takes notifications, a literal
-     * @param key the key that signs the notifications; empty for none
+     * @param address the IP address and port that NOTIFY messages are sent to
+     * @param key the name of the key that signs NOTIFY messages; empty for none
      */
     public record Secondary(HostPort address, String key) {
-        /** Completes the key's name. */
+        /** Normalizes the key name. */
         public Secondary {
             key = key.isEmpty() ? "" : ZoneContents.origin(key);
         }
     }
 
     /**
-     * The limit of responses by UDP.
+     * The UDP response rate limit.
      *
-     * @param responsesPerSecond the limit for one /24 of IPv4 or /56 of IPv6, 1 to 1,000,000; 0 for no limit
-     * @param slip every n-th response beyond the limit is sent empty and truncated, so that a client with a genuine address retries by
-     *     TCP. 0 to 100, 0 for none
-     * @param exempt networks without a limit
+     * @param responsesPerSecond the limit per IPv4 /24 or IPv6 /56, 1 to 1,000,000; 0 for no limit
+     * @param slip every n-th response over the limit is sent empty and truncated, so that a legitimate client retries
+     *     over TCP; 0 to 100, 0 for none
+     * @param exempt networks exempt from the limit
      */
     public record RateLimit(int responsesPerSecond, int slip, List<Cidr> exempt) {
-        /** The default limit: more than a network of resolvers asks for, and too little to make an attack worthwhile. */
+        /**
+         * The default limit: above the query rate of a resolver network, but too low for a useful amplification attack.
+         */
         public static final RateLimit DEFAULTS = new RateLimit(5_000, 2, List.of());
 
         /** Copies the list. */
@@ -113,9 +116,9 @@ public record DnsServerSettings(
     }
 
     /**
-     * Checks all parts.
+     * Validates all components.
      *
-     * @throws IllegalArgumentException with one line for each mistake; secrets are never in it
+     * @throws IllegalArgumentException with one line per error; never includes secrets
      */
     public DnsServerSettings {
         listen = List.copyOf(listen);
@@ -161,7 +164,7 @@ public record DnsServerSettings(
         }
     }
 
-    /** Carries the mistakes as data, so that {@link #read} can report each at its line of the settings file. */
+    /** Carries validation errors as data, so that {@link #read} can report each at its line in the settings file. */
     private static final class InvalidSettingsException extends IllegalArgumentException {
         private static final long serialVersionUID = 1;
 
@@ -174,11 +177,11 @@ public record DnsServerSettings(
     }
 
     /**
-     * The limits of connections by TCP.
+     * The TCP connection limits.
      *
-     * @param maxConnections the most TCP connections, 1 to 100,000
-     * @param maxConnectionsPerClient the most TCP connections from one address, 1 to {@code maxConnections}
-     * @param idleTimeoutMillis the time after which a TCP connection without a query is closed, 100 to 600,000
+     * @param maxConnections the maximum number of connections, 1 to 100,000
+     * @param maxConnectionsPerClient the maximum number of connections from one address, 1 to {@code maxConnections}
+     * @param idleTimeoutMillis how long a connection may stay open without a query, 100 to 600,000
      */
     public record TcpLimits(int maxConnections, int maxConnectionsPerClient, int idleTimeoutMillis) {}
 
@@ -280,7 +283,7 @@ public record DnsServerSettings(
         }
     }
 
-    /** Settings for a server of these zones, with the usual limits and no transfers allowed. */
+    /** Settings for these zones with the default limits and no transfers allowed. */
     public static DnsServerSettings defaults(HostPort listen, List<String> zones) {
         TreeMap<String, Zone> zoneSettings = new TreeMap<>();
         zones.forEach(zone -> zoneSettings.put(zone, Zone.noTransfers()));
@@ -298,7 +301,10 @@ public record DnsServerSettings(
                 ALL_NETWORKS);
     }
 
-    /** Reads a section of a settings file. Mistakes are noted in the section, and some legal settings are returned instead. */
+    /**
+     * Reads a section of a settings file. On errors, records them in the section and returns valid placeholder
+     * settings.
+     */
     public static DnsServerSettings read(SettingsSection section) {
         Map<String, TsigKey> keys = keys(section);
         SortedMap<String, Zone> zones = new TreeMap<>();
@@ -403,7 +409,7 @@ public record DnsServerSettings(
         return "";
     }
 
-    /** The cookie secret, 16 bytes; null if it is to be drawn at random. */
+    /** The 16-byte cookie secret; null if a random one should be generated. */
     byte @Nullable [] cookieSecretBytes() {
         return cookieSecret.isEmpty() ? null : HexFormat.of().parseHex(cookieSecret.toLowerCase(Locale.ROOT));
     }

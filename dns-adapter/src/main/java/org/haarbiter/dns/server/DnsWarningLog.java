@@ -6,10 +6,13 @@ import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.common.time.Ticker;
 import org.slf4j.Logger;
 
-/** Logs the DNS server's warnings: one line per kind in ten seconds, with the number of suppressed lines. Thread-safe. */
+/**
+ * Logs the DNS server's warnings, throttled to one line per kind every ten seconds, with a count of suppressed lines.
+ * Thread-safe.
+ */
 final class DnsWarningLog {
 
-    /** The kinds of mistakes, of other parties and of this server. */
+    /** The kinds of warning, each throttled separately. */
     enum Kind {
         MALFORMED,
         DENIED_TRANSFER,
@@ -30,13 +33,13 @@ final class DnsWarningLog {
         this.ticker = ticker;
     }
 
-    /** Logs the sentence, or only counts it; the sentence is built only if it is logged. */
+    /** Logs the message unless it is throttled; the message is built only if it is logged. */
     void warn(Kind kind, Supplier<String> message) {
         throttle.tryAcquire(kind, ticker.nanos())
                 .ifPresent(suppressed -> log.warn("dns server: {}{}", message.get(), suppressedSuffix(suppressed)));
     }
 
-    /** Logs a defect of this program, with its stack. It is logged as rarely as other warnings, since a packet can trigger it. */
+    /** Logs an internal error with its stack trace. It is throttled like warnings, because a packet can trigger it. */
     void internalError(String context, Throwable error) {
         throttle.tryAcquire(Kind.INTERNAL_ERROR, ticker.nanos())
                 .ifPresent(suppressed ->

@@ -12,8 +12,8 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * A zone that the masters serve themselves. A commit to the log publishes the names, so there is nothing to send. Every server is
- * read back: the masters' servers, and the servers that copy the zone from them. Thread-safe.
+ * The provider for a zone served by the embedded DNS server. Committing a log entry publishes the records, so there is
+ * nothing to send. The read-back covers every server: the masters and their secondaries. Thread-safe.
  */
 public final class EmbeddedDnsProvider implements DnsProvider {
     private static final int EPOCH_TTL_SECONDS = 1;
@@ -23,11 +23,11 @@ public final class EmbeddedDnsProvider implements DnsProvider {
     private final AuthoritativeServers authoritative;
 
     /**
-     * Creates the provider; sends no query yet.
+     * Creates the provider without sending any query.
      *
      * @param zone such as {@code db.example.}
-     * @param servers every authoritative server of the zone, by address
-     * @throws IllegalArgumentException where the zone isn't a domain name
+     * @param servers the address of every authoritative server of the zone
+     * @throws IllegalArgumentException if the zone is not a valid domain name
      */
     public EmbeddedDnsProvider(String zone, List<HostPort> servers) {
         this.zone = zone;
@@ -46,7 +46,7 @@ public final class EmbeddedDnsProvider implements DnsProvider {
         return "embedded " + zone + " at " + servers;
     }
 
-    /** {@inheritDoc} The caller has read the wanted names from the log, so they are published already. */
+    /** {@inheritDoc} The desired records come from the committed log, so they are already published. */
     @Override
     public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
         return new PublishOutcome(PublishOutcome.Result.PUBLISHED, "");

@@ -5,25 +5,25 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records encoded for a response. Each record's owner is a pointer to the question's name; to answer for another owner, the
- * responder replaces the pointer. Immutable, though arrays aren't copied; any thread.
+ * Records encoded for a response. Each owner name is a compression pointer to the question name; the responder replaces
+ * the pointer to answer for another owner. Effectively immutable and thread-safe; the arrays are not copied.
  */
 final class EncodedAnswer {
 
-    /** A pointer to the first byte behind the header, where the question's name begins. */
+    /** A compression pointer to the question name, which starts right after the header. */
     static final int QUESTION_POINTER = 0xc00c;
 
-    /** The offset of a record's data: behind owner, type, class, TTL and length. */
+    /** The offset of a record's data, after owner, type, class, TTL and length. */
     static final int DATA_OFFSET = 12;
 
     final byte[] bytes;
     final int count;
-    /** The offset in {@link #bytes} of the record that comes first, for each response in turn, cyclically. */
+    /** The round-robin schedule: for each successive response, the offset in {@link #bytes} of the first record. */
     final int[] rotationOffsets;
     /** The target name, if the record is a CNAME. */
     final byte @Nullable [] target;
 
-    /** Creates an answer whose records come first equally often. */
+    /** Creates an answer with equally weighted records. */
     EncodedAnswer(int type, int ttlSeconds, List<byte[]> data, byte @Nullable [] target) {
         this(type, ttlSeconds, data, Collections.nCopies(data.size(), 1), target);
     }

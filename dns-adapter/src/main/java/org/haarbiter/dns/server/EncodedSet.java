@@ -8,12 +8,15 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
-/** One record set, encoded for each region. Immutable; any thread. */
+/** One RRset, encoded for each region. Immutable. */
 final class EncodedSet {
 
     final int type;
     private final EncodedAnswer defaultAnswer;
-    /** The answers by region number. An element is null if its region has no answer of its own; the array is empty if no region has. */
+    /**
+     * The answers by region number. An element is null if its region uses the default answer; the array is empty if all
+     * regions do.
+     */
     private final @Nullable EncodedAnswer[] byRegion;
 
     EncodedSet(int type, EncodedAnswer defaultAnswer, @Nullable EncodedAnswer[] byRegion) {
@@ -35,12 +38,12 @@ final class EncodedSet {
                 byRegion);
     }
 
-    /** True where clients of different regions get different answers. */
+    /** Whether the answer depends on the client's region. */
     boolean isRegional() {
         return byRegion.length > 0;
     }
 
-    /** The answer for clients of a region; {@link RegionNames#NONE} stands for clients without a region. */
+    /** The answer for clients in a region; pass {@link RegionNames#NONE} for clients without one. */
     EncodedAnswer of(int region) {
         if (region < 0 || region >= byRegion.length) {
             return defaultAnswer;
@@ -49,7 +52,7 @@ final class EncodedSet {
         return regionAnswer == null ? defaultAnswer : regionAnswer;
     }
 
-    /** How many bytes the records take in a response. */
+    /** The size of the records in a response, in bytes. */
     static int encodedSize(RecordSet set, List<RecordData> data, String origin) {
         return encodeAnswer(set, data, null, origin).bytes.length;
     }
@@ -70,7 +73,7 @@ final class EncodedSet {
                 set.type() == RecordType.CNAME ? encoded.get(0) : null);
     }
 
-    /** The data as it stands behind a record's length. */
+    /** Encodes the record's RDATA. */
     static byte[] encode(RecordData data, String origin) {
         if (data instanceof RecordData.Host host) {
             byte[] address =

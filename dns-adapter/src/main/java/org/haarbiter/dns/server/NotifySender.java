@@ -38,15 +38,15 @@ import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.Type;
 
 /**
- * Tells secondaries that a zone has changed (RFC 1996). At most one notification is under way for each secondary. After its
- * acknowledgement the next goes out, with the newest serial number, so a storm of changes makes no storm of packets. All state
- * belongs to the one thread of the event loop group.
+ * Sends NOTIFY messages to secondaries when a zone changes (RFC 1996). At most one is in flight per secondary. The next
+ * is sent after the acknowledgement, with the latest serial, so bursts of changes are coalesced. All state is confined
+ * to the single thread of the event loop group.
  */
 final class NotifySender {
 
     /**
-     * The pauses before a notification is repeated. RFC 1996 3.6 asks for a slower beginning; but there are few secondaries, and a
-     * packet may get lost.
+     * The delays before a NOTIFY is resent. They start shorter than RFC 1996 3.6 suggests, because there are few
+     * secondaries and packets can be lost.
      */
     private static final long[] RETRY_DELAYS_MILLIS = {500, 1_000, 2_000, 4_000, 8_000, 16_000};
 
@@ -62,7 +62,7 @@ final class NotifySender {
         final HostPort address;
         final InetSocketAddress socketAddress;
         final @Nullable TSIG key;
-        // Written by the loop's thread, read by any.
+        // Written by the event loop thread, read by any thread.
         volatile long desiredSerial = -1;
         volatile long acknowledgedSerial = -1;
         volatile long transferredSerial = -1;
@@ -89,9 +89,9 @@ final class NotifySender {
     }
 
     /**
-     * Creates the notifier.
+     * Creates the sender.
      *
-     * @param loop an event loop group of one thread; closed by the caller
+     * @param loop a single-threaded event loop group; closed by the caller
      */
     NotifySender(DnsServerSettings settings, DnsServerMetrics metrics, DnsWarningLog warnings, EventLoopGroup loop) {
         this.metrics = metrics;
@@ -120,8 +120,8 @@ final class NotifySender {
     /**
      * Opens a socket for each address family that the secondaries use.
      *
-     * @param localAddresses this server's own addresses: secondaries look where a notification comes from
-     * @throws IOException if a socket can't be opened
+     * @param localAddresses this server's listen addresses; secondaries check the source address of a NOTIFY
+     * @throws IOException if a socket cannot be opened
      */
     void start(List<InetAddress> localAddresses) throws IOException {
         for (Secondary secondary : secondaries) {
@@ -150,7 +150,7 @@ final class NotifySender {
         }
     }
 
-    /** Notifies the secondaries that the zone has changed. Any thread. */
+    /** Notifies the secondaries that the zone has changed. Thread-safe. */
     void notifyChange(ZoneContents contents) {
         loop.execute(() -> {
             for (Secondary secondary : secondaries) {
@@ -165,7 +165,7 @@ final class NotifySender {
         });
     }
 
-    /** Notes that a client, perhaps a secondary, has the zone at this serial number. Any thread. */
+    /** Records that a client, possibly a secondary, has the zone at this serial. Thread-safe. */
     void recordTransfer(String zone, InetSocketAddress client, long serial) {
         loop.execute(() -> {
             for (Secondary secondary : secondaries) {
@@ -177,7 +177,7 @@ final class NotifySender {
         });
     }
 
-    /** The known state of each secondary. Any thread. */
+    /** The known state of each secondary. Thread-safe. */
     List<SecondaryState> states() {
         return secondaries.stream()
                 .map(secondary -> new SecondaryState(
@@ -205,7 +205,7 @@ final class NotifySender {
         Message message = buildNotify(contents, secondary.id);
         secondary.signature = null;
         if (secondary.key != null) {
-            // Signed anew each time: the signature holds the time.
+            // Sign each attempt again, because the signature includes a timestamp.
             TSIGRecord signature = secondary.key.generate(message, message.toWire(), Rcode.NOERROR, null);
             message.addRecord(signature, Section.ADDITIONAL);
             secondary.signature = signature;
@@ -273,7 +273,7 @@ final class NotifySender {
                 && signature != null
                 && secondary.key.verify(message, wire, signature) != Rcode.NOERROR
                 && message.getHeader().getRcode() == Rcode.NOERROR) {
-            return; // anybody may have sent this; the true one may come yet
+            return; // possibly forged; the real reply may still arrive
         }
         ScheduledFuture<?> retryTimer = secondary.retryTimer;
         if (retryTimer != null) {
@@ -328,7 +328,7 @@ final class NotifySender {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
-            // A port that nobody listens at, told by the other side's kernel: the repetition comes anyway.
+            // Typically ICMP port unreachable; the retry timer resends the NOTIFY.
             metrics.sendFailures.increment();
             warnings.warn(DnsWarningLog.Kind.NOTIFY, () -> "notifications: " + error);
         }

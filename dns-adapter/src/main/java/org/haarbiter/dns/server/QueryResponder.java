@@ -8,15 +8,15 @@ import org.haarbiter.dns.client.ZoneReader;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Turns a query into a response, byte by byte; for an ordinary answer it allocates no object. It knows nothing of sockets. Each
- * thread has its own responder.
+ * Builds the response to a query directly in wire format, without allocating for an ordinary answer. Performs no I/O.
+ * Not thread-safe; each thread has its own responder.
  *
- * <p>Queries and responses follow RFC 1034, 1035 and 2181 (answers), 2308 (negative ones), 4592 (wildcards) and 6891 (EDNS). They
- * also follow 7871 (client subnet), 7873 and 9018 (cookies), 8482 (ANY), 8914 (extended errors) and 5001 (server identity).
+ * <p>Implements RFC 1034, 1035 and 2181 (answers), 2308 (negative answers), 4592 (wildcards), 6891 (EDNS), 7871 (client
+ * subnet), 7873 and 9018 (cookies), 8482 (ANY), 8914 (extended errors) and 5001 (server identity).
  */
 final class QueryResponder {
 
-    /** The largest response that this server sends by UDP. It fits into one packet on any path (DNS flag day 2020). */
+    /** The maximum UDP response size, which avoids fragmentation on any path (DNS flag day 2020). */
     static final int MAX_UDP_BYTES = 1_232;
 
     static final int MAX_BYTES = 65_535;
@@ -24,7 +24,7 @@ final class QueryResponder {
     /** A result of {@link #respond}: the query gets no response. */
     static final int NO_RESPONSE = 0;
 
-    /** A result of {@link #respond}: the query is a transfer or is signed, and goes the long way. */
+    /** A result of {@link #respond}: the query is a transfer or is signed, and must go to {@code TransferHandler}. */
     static final int SLOW_PATH = -1;
 
     private static final int EDNS_FIXED_BYTES = 11;
@@ -84,7 +84,7 @@ final class QueryResponder {
     private int subnetSourceBits;
     private boolean signed;
 
-    // A name, in small letters, with the start and the hash of each of its ends.
+    // The current name in lower case, with the offset and hash of each suffix.
     private final byte[] name = new byte[WireName.MAX_BYTES];
     private int nameBytes;
     private final int[] labelOffsets = new int[MAX_LABELS];
@@ -125,10 +125,10 @@ final class QueryResponder {
     }
 
     /**
-     * Sets the catalog and the time for the next queries.
+     * Sets the catalog and the time for subsequent queries.
      *
-     * @param nowNanos on the monotonic clock, for the rate limit
-     * @param nowSeconds since 1970, for cookies
+     * @param nowNanos monotonic time, for the rate limit
+     * @param nowSeconds Unix time, for cookies
      */
     void refresh(Catalog newCatalog, long nowNanos, long nowSeconds) {
         catalog = newCatalog;
@@ -137,19 +137,20 @@ final class QueryResponder {
     }
 
     /**
-     * Answers one message.
+     * Responds to one message.
      *
-     * @param query the message, from the first byte on
+     * @param query the message, starting at offset 0
      * @param queryBytes its length, 0 or more
-     * @param high the first 64 bits of the client's address, as {@link Cidr} has it
+     * @param high the first 64 bits of the client's address, as in {@link Cidr}
      * @param low the last 64 bits of the address
-     * @param response where the response goes: {@link #MAX_BYTES} bytes, {@link #MAX_UDP_BYTES} suffice for UDP
-     * @param tcp whether the query came by TCP, so that the response may have any length and the sender isn't forged
+     * @param response the output buffer: {@link #MAX_BYTES} bytes, or {@link #MAX_UDP_BYTES} for UDP
+     * @param tcp whether the query arrived over TCP, where the UDP size limit does not apply and the source cannot be
+     *     spoofed
      * @return the length of the response, or {@link #NO_RESPONSE}, or {@link #SLOW_PATH}
      */
     int respond(byte[] query, int queryBytes, long high, long low, boolean tcp, byte[] response) {
         if (queryBytes < WireFormat.HEADER_BYTES || query[2] < 0) {
-            metrics.unanswerable.increment(); // a response to a response could go on for ever
+            metrics.unanswerable.increment(); // responding to a response could loop forever
             return NO_RESPONSE;
         }
         reset(query, queryBytes, high, low, response);
@@ -166,7 +167,7 @@ final class QueryResponder {
     }
 
     /**
-     * Answers a query that has gone the long way: its signature was right, and the rate limit has let it pass.
+     * Responds to a slow-path query that has passed signature verification and the rate limit.
      *
      * @param reservedBytes the bytes of the response that are reserved for its signature
      */
@@ -226,7 +227,7 @@ final class QueryResponder {
 
     // ---------------------------------------------------------------- reading
 
-    /** Reads the whole message; false if it isn't well formed. The response then reflects the part that was read. */
+    /** Parses the message. Returns false if it is malformed; the response then reflects the part that was parsed. */
     private boolean parse() {
         int questions = WireFormat.getShort(in, 4);
         if (questions > 1) {
@@ -253,7 +254,7 @@ final class QueryResponder {
                 return false;
             }
         }
-        // RFC 7873 5.4: with a cookie, no question asks for a server cookie.
+        // RFC 7873 5.4: a query with a cookie and no question requests a server cookie.
         return end == length && (questions == 1 || cookieBytes > 0);
     }
 
@@ -271,7 +272,7 @@ final class QueryResponder {
         return questionEnd;
     }
 
-    /** Reads a name without pointers, in lower case. Returns the offset of its end, or -1 if it isn't a valid name. */
+    /** Reads an uncompressed name into {@code name}, in lower case. Returns its end offset, or -1 if it is invalid. */
     private int readName(byte[] source, int start, int end) {
         int count = 0;
         int offset = start;
@@ -282,7 +283,7 @@ final class QueryResponder {
             int label = source[offset] & 0xff;
             int size = offset - start;
             if (label > 63 || size + label + 1 > WireName.MAX_BYTES - (label == 0 ? 0 : 1)) {
-                return -1; // a pointer has nothing to point to in the first name
+                return -1; // the first name cannot contain a compression pointer
             }
             labelOffsets[count++] = size;
             name[size] = (byte) label;
@@ -312,7 +313,7 @@ final class QueryResponder {
         return offset + 1;
     }
 
-    /** The offset of the end of a name that may end with a pointer; -1 if it isn't a valid name. */
+    /** Returns the end offset of a possibly compressed name, or -1 if it is invalid. */
     private int skipName(int start) {
         int offset = start;
         while (offset < length) {
@@ -353,10 +354,10 @@ final class QueryResponder {
         }
         if (recordType == WireFormat.TYPE_TSIG) {
             signed = true;
-            return last ? end : -1; // RFC 8945 5.1: nothing stands behind it
+            return last ? end : -1; // RFC 8945 5.1: TSIG must be the last record
         }
         if (recordType == WireFormat.TYPE_OPT) {
-            // RFC 6891 6.1.1: one, and its owner is the root.
+            // RFC 6891 6.1.1: at most one OPT record, owned by the root.
             if (edns || fieldsOffset != start + 1) {
                 return -1;
             }
@@ -364,7 +365,7 @@ final class QueryResponder {
             udpPayloadBytes = Math.max(512, Math.min(MAX_UDP_BYTES, WireFormat.getShort(in, fieldsOffset + 2)));
             ednsVersion = in[fieldsOffset + 5] & 0xff;
             dnssecOk = in[fieldsOffset + 6] < 0;
-            // Of a version that we don't know, nothing but the version is understood.
+            // Do not parse the options of an unknown EDNS version.
             return ednsVersion > 0 || readOptions(fieldsOffset + 10, end) ? end : -1;
         }
         return end;
@@ -402,7 +403,7 @@ final class QueryResponder {
         if (bytes != Cookies.CLIENT_BYTES && (bytes < 16 || bytes > 40)) {
             return false; // RFC 7873 5.2.2
         }
-        if (cookieBytes == 0) { // of several, the first counts
+        if (cookieBytes == 0) { // only the first cookie is used
             cookieOffset = start;
             cookieBytes = bytes;
             cookieValid = bytes == Cookies.CLIENT_BYTES + Cookies.SERVER_BYTES
@@ -456,17 +457,17 @@ final class QueryResponder {
     }
 
     private void copyQuestion() {
-        // Byte for byte: resolvers put chance into the letters' case and look whether it comes back.
+        // Copy verbatim: resolvers randomize the case of the name and check that it is preserved.
         System.arraycopy(
                 in, WireFormat.HEADER_BYTES, out, WireFormat.HEADER_BYTES, questionEnd - WireFormat.HEADER_BYTES);
         position = questionEnd;
         questions = questionEnd > WireFormat.HEADER_BYTES ? 1 : 0;
     }
 
-    /** Writes the sections between question and OPT record, and returns the response's code. */
+    /** Writes the sections between the question and the OPT record, and returns the RCODE. */
     private int writeSections() {
         if (questionEnd == WireFormat.HEADER_BYTES) {
-            return WireFormat.NOERROR; // asked for a cookie only
+            return WireFormat.NOERROR; // cookie-only query
         }
         if (queryClass == WireFormat.CLASS_CH) {
             return answerChaosQuery();
@@ -549,7 +550,7 @@ final class QueryResponder {
             if (target == null || type == set.type || type == WireFormat.TYPE_ANY || aliases == MAX_ALIASES) {
                 return WireFormat.NOERROR;
             }
-            // RFC 1034 4.3.2: the answer goes on at the other name, where that is ours too.
+            // RFC 1034 4.3.2: follow the CNAME if its target is in this zone.
             readName(target, 0, target.length);
             int start = nameBytes - snapshot.origin.length;
             if (start < 0 || !Arrays.equals(name, start, nameBytes, snapshot.origin, 0, snapshot.origin.length)) {
@@ -559,7 +560,7 @@ final class QueryResponder {
         }
     }
 
-    /** The node that answers for the name: its own, or that of the wildcard that stands for it (RFC 4592 3.3.1). */
+    /** The node for the name: an exact match, or the wildcard that covers it (RFC 4592 3.3.1). */
     private @Nullable ZoneNode findNode(ZoneSnapshot snapshot) {
         for (int label = 0; label <= labels; label++) {
             int start = labelOffsets[label];
@@ -584,7 +585,7 @@ final class QueryResponder {
                 return other;
             }
         }
-        // RFC 8482 4.1: one of the sets, whichever.
+        // RFC 8482 4.1: answer ANY with one arbitrary RRset.
         return type == WireFormat.TYPE_ANY ? first : null;
     }
 
@@ -655,7 +656,7 @@ final class QueryResponder {
         if (position + bytes + ednsBytes() <= limit) {
             return true;
         }
-        // RFC 2181 9 allows parts of an answer; none at all is what no client misreads.
+        // RFC 2181 9 allows a partial answer, but no client can misinterpret an empty one.
         truncated = true;
         metrics.truncated.increment();
         position = questionEnd;
@@ -664,7 +665,7 @@ final class QueryResponder {
         return false;
     }
 
-    /** Writes the records, beginning with another record each time, so that clients that take the first are spread out. */
+    /** Writes the records in rotating order, to balance clients that use the first record. */
     private boolean write(EncodedAnswer answer, int owner) {
         byte[] bytes = answer.bytes;
         if (!fits(bytes.length)) {
@@ -704,7 +705,7 @@ final class QueryResponder {
         answers++;
     }
 
-    /** Writes the zone's SOA record into the authority section. It says how long the negative answer may be cached (RFC 2308 2). */
+    /** Writes the zone's SOA record to the authority section. It determines the negative caching TTL (RFC 2308 2). */
     private void writeNegativeSoa(ZoneSnapshot snapshot, int apexPointer) {
         byte[] bytes = snapshot.negativeSoa.bytes;
         if (!fits(bytes.length)) {
@@ -745,7 +746,7 @@ final class QueryResponder {
         position = WireFormat.putShort(out, position, WireFormat.TYPE_OPT);
         position = WireFormat.putShort(out, position, MAX_UDP_BYTES);
         out[position++] = (byte) (rcode >>> 4);
-        out[position++] = 0; // the version that we know
+        out[position++] = 0; // the supported EDNS version
         position = WireFormat.putShort(out, position, dnssecOk ? 0x8000 : 0);
         position = WireFormat.putShort(out, position, bytes - EDNS_FIXED_BYTES);
         if (ednsVersion > 0) {
@@ -788,14 +789,14 @@ final class QueryResponder {
 
     private int finish(int rcode) {
         if (position + ednsBytes() > limit) {
-            errorText = NO_TEXT; // the number alone must do
+            errorText = NO_TEXT; // no space for the text; send only the error code
         }
         if (edns) {
             writeEdns(rcode);
         }
         out[0] = in[0];
         out[1] = in[1];
-        // Opcode and RD come back as they came; never TC, AA or AD of the query.
+        // Echo the query's opcode and RD, but never its TC, AA or AD.
         out[2] = (byte) (0x80 | (in[2] & 0x79) | (authoritative ? 0x04 : 0) | (truncated ? 0x02 : 0));
         out[3] = (byte) (rcode & 0x0f);
         WireFormat.putShort(out, 4, questions);

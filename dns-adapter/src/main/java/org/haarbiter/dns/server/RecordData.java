@@ -6,20 +6,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
-/** The data of one record. A target that ends with a dot is absolute; any other is relative to the zone. Values; any thread. */
+/** The data of one record. A target with a trailing dot is absolute; others are relative to the zone. Immutable. */
 public sealed interface RecordData {
 
-    /** The type that records with such data have. */
+    /** The record type of this data. */
     RecordType type();
 
-    /** The reason why the data can't be served, as a sentence; null if it can. */
+    /** Returns why the data cannot be served, or null if it is valid. */
     @Nullable
     String validate();
 
     /**
-     * Parses data in the form that a zone file has. A text is the exception: it is the whole value, whatever that contains.
+     * Parses data in zone file format, except that a TXT value is taken literally.
      *
-     * @throws IllegalArgumentException naming the value and what was expected
+     * @throws IllegalArgumentException if the value is invalid for the type
      */
     static RecordData parse(RecordType type, String value) {
         RecordData data = switch (type) {
@@ -60,10 +60,10 @@ public sealed interface RecordData {
     /**
      * The location of a service (RFC 2782).
      *
-     * @param priority 0 to 65535, the least is tried first
-     * @param weight 0 to 65535, the share among the records of one priority
+     * @param priority 0 to 65535; the lowest is tried first
+     * @param weight 0 to 65535, the relative share among records of equal priority
      * @param port 0 to 65535
-     * @param target the name of the host
+     * @param target the host name
      */
     record Service(int priority, int weight, int port, String target) implements RecordData {
         private static Service parse(String value) {
@@ -101,9 +101,9 @@ public sealed interface RecordData {
     }
 
     /**
-     * Texts.
+     * The strings of a TXT record.
      *
-     * @param strings one or more, each of at most 255 bytes in UTF-8
+     * @param strings one or more, each at most 255 bytes in UTF-8
      */
     record Text(List<String> strings) implements RecordData {
         /** Copies the list. */
@@ -131,7 +131,7 @@ public sealed interface RecordData {
             return new Text(strings);
         }
 
-        /** Creates a text of one string. */
+        /** Creates TXT data with a single string. */
         public Text(String string) {
             this(List.of(string));
         }
@@ -157,9 +157,9 @@ public sealed interface RecordData {
     }
 
     /**
-     * An alias of another name.
+     * An alias for another name (CNAME).
      *
-     * @param target the name that the alias leads to
+     * @param target the canonical name
      */
     record Alias(String target) implements RecordData {
         @Override

@@ -8,14 +8,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The records of one type at one name, perhaps with another answer for the clients of some regions. Values; any thread.
+ * The records of one type at one name, with optional per-region answers. Immutable.
  *
  * @param type the type of all records
- * @param ttlSeconds how long resolvers may keep the records, 0 to 86400
- * @param defaultRecords the answer for secondaries, and for clients whose region is unknown or has no answer of its own; never empty
- * @param byRegion the answers that clients of a region get instead; never empty lists
- * @param weights by region, {@link #DEFAULT_REGION} for the usual answer: how often each record comes first, relative to the others, 1 to
- *     {@value ZoneContents#MAX_WEIGHT}. The records of an answer that isn't listed come first equally often
+ * @param ttlSeconds how long resolvers may cache the records, 0 to 86400
+ * @param defaultRecords the answer for secondaries, and for clients whose region is unknown or has no override; never
+ *     empty
+ * @param byRegion the per-region overrides; no list is empty
+ * @param weights by region, with {@link #DEFAULT_REGION} for the default answer: the relative frequency with which each
+ *     record is listed first, 1 to {@value ZoneContents#MAX_WEIGHT}. Answers without an entry use equal weights
  */
 public record RecordSet(
         RecordType type,
@@ -24,10 +25,10 @@ public record RecordSet(
         SortedMap<String, List<RecordData>> byRegion,
         SortedMap<String, Map<RecordData, Integer>> weights) {
 
-    /** Stands for no region. */
+    /** The region key of the default answer. */
     public static final String DEFAULT_REGION = "";
 
-    /** Copies the collections; a record that is listed twice is kept once. */
+    /** Copies the collections and removes duplicate records. */
     public RecordSet {
         defaultRecords = distinct(defaultRecords);
         TreeMap<String, List<RecordData>> copy = new TreeMap<>();
@@ -40,7 +41,7 @@ public record RecordSet(
         weights = Collections.unmodifiableSortedMap(weightsCopy);
     }
 
-    /** Creates a set whose records come first equally often. */
+    /** Creates a set with equally weighted records. */
     public RecordSet(
             RecordType type,
             int ttlSeconds,
@@ -49,12 +50,12 @@ public record RecordSet(
         this(type, ttlSeconds, defaultRecords, byRegion, new TreeMap<>());
     }
 
-    /** Creates a set with the same answer for the clients of all regions. */
+    /** Creates a set with the same answer for all regions. */
     public RecordSet(RecordType type, int ttlSeconds, List<RecordData> defaultRecords) {
         this(type, ttlSeconds, defaultRecords, new TreeMap<>());
     }
 
-    /** The records that clients of a region get; {@link #DEFAULT_REGION} stands for all clients without an answer of their own. */
+    /** The records for clients in a region; {@link #DEFAULT_REGION} selects the default answer. */
     List<RecordData> forRegion(String region) {
         return byRegion.getOrDefault(region, defaultRecords);
     }

@@ -1,16 +1,16 @@
 package org.haarbiter.dns.server;
 
-/** The types of records that a zone may hold beside those of its apex. */
+/** The record types that a zone may hold in addition to its apex records. */
 public enum RecordType {
     /** An IPv4 address. */
     A(1),
-    /** Another name for the same thing. */
+    /** An alias for another name. */
     CNAME(5),
-    /** Texts. */
+    /** Text strings. */
     TXT(16),
     /** An IPv6 address. */
     AAAA(28),
-    /** Where a service is. */
+    /** The location of a service. */
     SRV(33);
 
     private final int code;
@@ -19,7 +19,7 @@ public enum RecordType {
         this.code = code;
     }
 
-    /** The number on the wire. */
+    /** The type code in wire format. */
     public int code() {
         return code;
     }

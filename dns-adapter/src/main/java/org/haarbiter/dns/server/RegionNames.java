@@ -4,10 +4,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The regions that there are, each with a number. Immutable; any thread. */
+/** Maps the configured region names to numbers. Immutable. */
 final class RegionNames {
 
-    /** The number that stands for no region. */
+    /** The number that means no region. */
     static final int NONE = -1;
 
     private final List<String> names;

@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Maps an address to its region: the longest network that holds the address counts. The table keeps neighbouring ranges that cover
- * all addresses, so that a look-up is one binary search. Immutable; any thread.
+ * Maps an address to its region by longest prefix match. The table holds adjacent ranges that cover the entire address
+ * space, so a lookup is one binary search. Immutable.
  */
 final class RegionTable {
 
@@ -79,20 +79,19 @@ final class RegionTable {
         return new BigInteger(Long.toUnsignedString(bits));
     }
 
-    /** The number of the region; {@link RegionNames#NONE} where no network holds the address. */
+    /** The region number, or {@link RegionNames#NONE} if no network contains the address. */
     int regionOf(long addressHigh, long addressLow) {
         return region[rangeIndex(addressHigh, addressLow)];
     }
 
     /**
-     * The shortest prefix, in bits of 128, whose addresses are all in the same region as this address. A resolver may share the answer
-     * within that prefix.
+     * The length, out of 128 bits, of the shortest prefix whose addresses are all in the same region as this address. A
+     * resolver may reuse the answer within that prefix.
      */
     int scopeBits(long addressHigh, long addressLow) {
         int range = rangeIndex(addressHigh, addressLow);
         int bits = 0;
-        // Only the neighbours count: the network that is sought holds neither the address before the range nor the one
-        // after.
+        // Only the adjacent ranges matter: the prefix must exclude the addresses just before and just after this range.
         if (range > 0) {
             long beforeLow = low[range] - 1;
             long beforeHigh = low[range] == 0 ? high[range] - 1 : high[range];
@@ -126,15 +125,15 @@ final class RegionTable {
         return from;
     }
 
-    /** The number of ranges. The table no longer knows how many networks each region has. */
+    /** The number of ranges. The original networks are not retained. */
     int rangeCount() {
         return region.length;
     }
 
     /**
-     * Reads lines of {@code NETWORK REGION}; what follows a {@code #} is left out.
+     * Parses lines of {@code NETWORK REGION}; {@code #} starts a comment.
      *
-     * @throws IllegalArgumentException with one line for each mistake, each with its line number
+     * @throws IllegalArgumentException with one line per error, each with its line number
      */
     static RegionTable parse(List<String> lines, RegionNames regions) {
         Map<Cidr, Integer> networks = new HashMap<>();

@@ -10,15 +10,20 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The file that says which networks are in which region; read again when it has changed. {@link #reloadIfChanged} is for one thread. */
+/**
+ * The file that maps networks to regions, reloaded when it changes. Call {@link #reloadIfChanged} from one thread only.
+ */
 final class RegionsFile {
 
-    /** The size limit of the file. A list of all networks of the Internet has about 20 MB; a file beyond the limit isn't such a list. */
+    /**
+     * The maximum file size. A list of all Internet networks is about 20 MB, so a file above this limit is not a
+     * network list.
+     */
     static final long MAX_BYTES = 64L * 1024 * 1024;
 
     private static final Logger LOG = LoggerFactory.getLogger(RegionsFile.class);
 
-    /** The attributes that reveal a change. A replaced file has another key, even within one tick of the clock. */
+    /** The attributes used to detect a change. A replaced file has a different key, even within one clock tick. */
     private record Version(
             FileTime modified, long bytes, @Nullable Object key) {}
 
@@ -28,10 +33,10 @@ final class RegionsFile {
     private volatile String failure = "";
 
     /**
-     * Creates a reader of the file.
+     * Creates a reader for the file.
      *
      * @param file lines of {@code NETWORK REGION}
-     * @param regions the regions that the file may name
+     * @param regions the regions that the file may reference
      */
     RegionsFile(Path file, RegionNames regions) {
         this.file = file;
@@ -41,7 +46,7 @@ final class RegionsFile {
     /**
      * Reads the file for the first time.
      *
-     * @throws IOException naming the file and every mistake in it
+     * @throws IOException if the file is unreadable or invalid; the message has the path and every error
      */
     RegionTable read() throws IOException {
         Version version = version();
@@ -51,9 +56,9 @@ final class RegionsFile {
     }
 
     /**
-     * Reads the file again if it has changed. The file's mistakes are logged once for each change.
+     * Reloads the file if it has changed. Errors are logged once per change.
      *
-     * @param onChange gets the new table if the file is good; the trouble is then cleared
+     * @param onChange receives the new table if the file is valid; the failure is then cleared
      */
     void reloadIfChanged(Consumer<RegionTable> onChange) {
         try {
@@ -75,7 +80,7 @@ final class RegionsFile {
         }
     }
 
-    /** The file's current problem; empty if there is none. Any thread. */
+    /** The current load error; empty if there is none. Thread-safe. */
     String failure() {
         return failure;
     }

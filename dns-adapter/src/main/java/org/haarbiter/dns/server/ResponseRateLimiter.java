@@ -3,17 +3,20 @@ package org.haarbiter.dns.server;
 import java.util.concurrent.atomic.AtomicLongArray;
 
 /**
- * Limits the UDP responses to the clients of one network, so that forged queries can't turn this server against somebody else.
- * Networks are /24 of IPv4 and /56 of IPv6. The table has a fixed size: two networks that collide in it share the limit meanwhile.
- * Any thread.
+ * Limits UDP responses per client network, so that spoofed queries cannot use this server for a reflection attack.
+ * Networks are /24 for IPv4 and /56 for IPv6. The table has a fixed size, so colliding networks share a limit.
+ * Thread-safe.
  */
 final class ResponseRateLimiter {
 
-    /** The decision on a response. */
+    /** What to do with a response. */
     enum Verdict {
         /** The response is sent. */
         SEND,
-        /** An empty response that says "ask by TCP" is sent instead. So a forged query's victim gets no more bytes than the query had. */
+        /**
+         * An empty, truncated response tells the client to retry over TCP. It is no larger than the query, so it
+         * amplifies nothing.
+         */
         SLIP,
         /** Nothing is sent. */
         DROP
@@ -21,8 +24,8 @@ final class ResponseRateLimiter {
 
     private static final int SLOTS = 1 << 16;
     /**
-     * The resolution of a slot's time. A slot holds 24 bits of time in 1/16 s, 24 of credit, and 16 that count the responses held
-     * back.
+     * The resolution of a slot's timestamp. A slot packs 24 bits of time in 1/16 s, 24 bits of credit and a 16-bit
+     * count of suppressed responses.
      */
     private static final int TICKS_PER_SECOND = 16;
 
@@ -33,14 +36,14 @@ final class ResponseRateLimiter {
     private final int perSecond;
     private final int slip;
     private final AtomicLongArray slots = new AtomicLongArray(SLOTS);
-    /** The most credits of a slot. A credit is 1/16 of a response, so that a tick brings a whole number of them. */
+    /** The maximum credit of a slot. One credit is 1/16 of a response, so that each tick adds an integral amount. */
     private final int maxCredit;
 
     /**
-     * Creates the limit.
+     * Creates the limiter.
      *
-     * @param perSecond responses a second and network, 1 to 1,000,000; as many may come at once
-     * @param slip every n-th response beyond the limit is slipped, 1 to 100; 0 for none
+     * @param perSecond responses per second and network, 1 to 1,000,000; also the burst size
+     * @param slip every n-th response over the limit is slipped, 1 to 100; 0 for none
      */
     ResponseRateLimiter(int perSecond, int slip) {
         this.perSecond = perSecond;
@@ -48,7 +51,7 @@ final class ResponseRateLimiter {
         this.maxCredit = perSecond * TICKS_PER_SECOND;
     }
 
-    /** Counts one response to this address, and returns the decision on it. */
+    /** Counts one response to this address and returns the verdict. */
     Verdict acquire(long high, long low, long nowNanos) {
         int slot = slot(high, low);
         int now = (int) (nowNanos / (1_000_000_000L / TICKS_PER_SECOND)) & FIELD_MASK;
@@ -61,7 +64,7 @@ final class ResponseRateLimiter {
             } else {
                 int lastTick = (int) (old >>> 40);
                 int elapsed = (now - lastTick) & FIELD_MASK;
-                // Another thread may have read the clock a moment later than this one; time doesn't go back for that.
+                // Another thread may have stored a slightly later time; never move it backwards.
                 if (elapsed > FIELD_MASK - MAX_SKEW_TICKS) {
                     elapsed = 0;
                     now = lastTick;
@@ -76,7 +79,7 @@ final class ResponseRateLimiter {
                 suppressed = (suppressed + 1) & 0xffff;
                 verdict = slip > 0 && suppressed % slip == 0 ? Verdict.SLIP : Verdict.DROP;
             }
-            // The time is never stored as 0 with no credit and no count: 0 stands for "never used".
+            // Never store 0, which marks an unused slot.
             long next = ((long) now << 40) | ((long) credit << 16) | suppressed;
             if (slots.compareAndSet(slot, old, next == 0 ? 1 : next)) {
                 return verdict;

@@ -1,20 +1,20 @@
 package org.haarbiter.dns.server;
 
 /**
- * The outcome of handing contents to the server.
+ * The outcome of passing zone contents to the server.
  *
- * @param result the kind
- * @param detail a sentence if the contents were refused; else empty
+ * @param result the kind of outcome
+ * @param detail the reason if the contents were rejected; otherwise empty
  */
 public record ServeOutcome(Result result, String detail) {
 
     /** The kind of outcome. */
     public enum Result {
-        /** Queries are answered from the contents from now on. */
+        /** The contents are now served. */
         SERVED,
-        /** The contents are served already. */
+        /** The contents were already being served. */
         UNCHANGED,
-        /** The served contents are as new or newer, and differ: nothing was changed. */
+        /** The served contents differ and are at least as new; nothing was changed. */
         OLDER
     }
 }

@@ -2,10 +2,10 @@ package org.haarbiter.dns.server;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The objects that the handlers of all channels share. Any thread. */
+/** State shared by all channel handlers. Thread-safe. */
 interface ServerContext {
 
-    /** A responder for one thread. */
+    /** Creates a responder for use by one thread. */
     QueryResponder newResponder();
 
     /** Gives the responder the current catalog and the time. */
@@ -17,7 +17,7 @@ interface ServerContext {
 
     TransferHandler transferHandler();
 
-    /** The bytes of answers that wait for clients which don't read, on all TCP connections. */
+    /** The response bytes buffered for slow readers, across all TCP connections. */
     AtomicLong unreadBytes();
 
     DnsServerSettings settings();

@@ -1,10 +1,10 @@
 package org.haarbiter.dns.server;
 
 /**
- * The possible age of this server's data.
+ * How stale this server's data may be.
  *
- * @param appliedIndex the last log entry that the answers come from; 0 or more
- * @param leaderLastSeenMillisAgo the time since the leader was last heard, on the monotonic clock. It is 0 at the leader itself, -1 if
- *     no leader was heard since the start
+ * @param appliedIndex the index of the last log entry reflected in the answers; 0 or more
+ * @param leaderLastSeenMillisAgo the monotonic time since the last contact with the leader; 0 on the leader itself, -1
+ *     if there has been no contact since startup
  */
 public record Staleness(long appliedIndex, long leaderLastSeenMillisAgo) {}

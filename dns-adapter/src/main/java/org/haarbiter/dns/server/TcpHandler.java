@@ -15,20 +15,20 @@ import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles one TCP connection (RFC 7766). Queries come with their length in front, as many as the client likes, and each is
- * answered. A client that doesn't read isn't read from; an idle connection is closed.
+ * Handles one TCP connection (RFC 7766), which carries any number of length-prefixed queries. Stops reading from a
+ * client that does not read its responses, and closes an idle connection.
  */
 final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
-    /** The size limit of a query. A query with a signature and all options is shorter; a longer query isn't waited for. */
+    /** The maximum query size. Even a signed query with all options is shorter; a longer one closes the connection. */
     static final int MAX_QUERY_BYTES = 4_096;
 
-    /** Above this many bytes of answers that the kernel doesn't take, a connection isn't read from. */
+    /** Reading pauses while more response bytes than this are waiting for the kernel. */
     static final WriteBufferWaterMark WATER_MARK = new WriteBufferWaterMark(1_024, 2_048);
 
     private static final long MAX_UNREAD_BYTES = 8 << 20;
 
-    /** The memory that Netty keeps for each waiting answer. */
+    /** Netty's memory overhead per queued response. */
     private static final int ANSWER_OVERHEAD_BYTES = 256;
 
     private static final long SEND_TIMEOUT_SECONDS = 10;
@@ -68,8 +68,8 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     }
 
     /**
-     * Closes the connection once it is idle. The time counts from the last whole query: a client that sends a byte now and then is
-     * idle, too.
+     * Closes the connection once it is idle. Idle time counts from the last complete query, so a client that trickles
+     * bytes also times out.
      */
     private void closeWhenIdle(ChannelHandlerContext context, long delayMillis) {
         idleTimer = context.executor()
@@ -90,7 +90,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf message) {
         if (!context.channel().isActive()) {
-            return; // what came in with the query for which it was closed
+            return; // received together with the query that caused the close
         }
         lastActivityNanos = ticker.nanos();
         server.metrics().tcpQueries.increment();
@@ -103,7 +103,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
             context.write(frame(context, response, length));
             countUnread(context, length);
         } else if (length == QueryResponder.NO_RESPONSE) {
-            context.close(); // whoever sends such things by TCP isn't a client
+            context.close(); // the peer is not a DNS client
         } else {
             inProgress++;
             server.transferHandler().submit(Arrays.copyOf(query, bytes), client, new Connection(context));
@@ -111,8 +111,8 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
     }
 
     /**
-     * Counts unread answers against one limit that all connections share. Queries that were already read are answered even beyond the
-     * water mark.
+     * Counts unread responses against a limit shared by all connections. Queries that were already read are answered
+     * even above the high water mark.
      */
     private void countUnread(ChannelHandlerContext context, int bytes) {
         if (!context.channel().isWritable()) {
@@ -143,7 +143,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                 .writeBytes(bytes, 0, length);
     }
 
-    /** The connection as the long way uses it to send answers. */
+    /** Lets {@code TransferHandler} send responses on this connection. */
     private final class Connection implements TransferHandler.Client {
         private final ChannelHandlerContext context;
 
@@ -170,7 +170,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         @Override
         public void sendPart(byte[] message, int length) throws IOException {
             ChannelFuture future = context.writeAndFlush(frame(context, message, length));
-            // A whole zone isn't piled up for a client that doesn't read: each message waits for room.
+            // Wait for buffer space, so that a client that does not read cannot make the server queue an entire zone.
             if (!context.channel().isWritable()
                     && !future.awaitUninterruptibly(SEND_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 context.close();

@@ -29,8 +29,8 @@ import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.TextParseException;
 
 /**
- * Handles signed queries and zone transfers on threads of their own, so that ordinary queries never wait for them. Any thread may
- * hand them in.
+ * Handles signed queries and zone transfers on dedicated threads, so that they never delay ordinary queries.
+ * Thread-safe.
  */
 final class TransferHandler implements AutoCloseable {
 
@@ -39,22 +39,26 @@ final class TransferHandler implements AutoCloseable {
 
     /** The client that sent the query. */
     interface Client {
-        /** Whether the client asked by TCP. */
+        /** Whether the query arrived over TCP. */
         boolean tcp();
 
-        /** Sends a whole answer; the array may be used again afterwards. Never waits: a stranger must hold no thread. */
+        /**
+         * Sends a complete response; the array may be reused afterwards. Never blocks, so that an unauthenticated
+         * client cannot tie up a thread.
+         */
         void send(byte[] message, int bytes);
 
         /**
-         * Sends one message of an allowed transfer; the array may be used again afterwards. May wait until the client has read something.
+         * Sends one message of an authorized transfer; the array may be reused afterwards. May block until the client
+         * reads.
          *
-         * @throws IOException where the client is gone or doesn't read
+         * @throws IOException if the client has disconnected or does not read
          */
         default void sendPart(byte[] message, int bytes) throws IOException {
             send(message, bytes);
         }
 
-        /** Signals that no more messages come for this query. */
+        /** Signals that no more messages follow for this query. */
         void done();
     }
 
@@ -64,7 +68,7 @@ final class TransferHandler implements AutoCloseable {
 
         ZoneJournal journal(String zone);
 
-        /** Notes that a client, perhaps a secondary, has the zone at this serial number. */
+        /** Records that a client, possibly a secondary, has the zone at this serial. */
         void recordTransfer(String zone, InetSocketAddress client, long serial);
     }
 
@@ -79,7 +83,7 @@ final class TransferHandler implements AutoCloseable {
     private final ThreadPoolExecutor signedPool;
     private final ThreadPoolExecutor transferPool;
 
-    /** The responder of the one thread that answers signed queries. */
+    /** Used only by the single thread that answers signed queries. */
     private @Nullable QueryResponder responder;
 
     private final byte[] response = new byte[QueryResponder.MAX_BYTES];
@@ -131,7 +135,7 @@ final class TransferHandler implements AutoCloseable {
         }
     }
 
-    /** Queues a query, or drops it if too many wait already. The caller doesn't use the array any more. */
+    /** Queues a query, or drops it if the queue is full. Takes ownership of the array. */
     void submit(byte[] query, InetSocketAddress client, Client connection) {
         run(signedPool, connection, client, () -> handle(query, client, connection));
     }
@@ -139,7 +143,7 @@ final class TransferHandler implements AutoCloseable {
     /**
      * Runs the work in the pool.
      *
-     * @param work returns true if it continues on another thread, which then signals the end
+     * @param work returns true if it handed off to another thread, which then calls {@code done()}
      */
     private void run(ThreadPoolExecutor pool, Client connection, InetSocketAddress client, BooleanSupplier work) {
         try {
@@ -166,7 +170,7 @@ final class TransferHandler implements AutoCloseable {
         }
     }
 
-    /** Answers the query, or begins the transfer that it asks for; true in the latter case. */
+    /** Answers the query or starts the requested transfer; returns true if a transfer was started. */
     private boolean handle(byte[] query, InetSocketAddress client, Client connection) {
         Message message;
         try {
@@ -222,8 +226,8 @@ final class TransferHandler implements AutoCloseable {
     }
 
     /**
-     * Refuses a bad signature (RFC 8945 5.2). A client that can't be verified gets an unsigned refusal; a client with the wrong time
-     * gets a signed one.
+     * Rejects a bad signature (RFC 8945 5.2). The rejection is signed only for BADTIME, where the key itself was
+     * verified.
      */
     private void rejectSignature(
             byte[] query,
@@ -260,7 +264,7 @@ final class TransferHandler implements AutoCloseable {
         send(connection, Arrays.copyOf(buffer, bytes));
     }
 
-    /** A response of header and question. */
+    /** Builds a response with only the header and question. */
     private byte[] emptyResponse(byte[] query, int rcode) {
         int end = WireFormat.HEADER_BYTES;
         if (WireFormat.getShort(query, 4) == 1) {
@@ -301,7 +305,7 @@ final class TransferHandler implements AutoCloseable {
 
     // ---------------------------------------------------------------- transfers
 
-    /** Begins a transfer. Only an allowed transfer gets a thread; the result is then true. */
+    /** Starts a transfer and returns true if it is authorized. A denied transfer does not use a transfer thread. */
     private boolean startTransfer(
             byte[] query,
             Message message,
@@ -361,7 +365,7 @@ final class TransferHandler implements AutoCloseable {
         if (!zones.catalog().notReadyReason().isEmpty()) {
             return WireFormat.SERVFAIL;
         }
-        return incremental || tcp ? WireFormat.NOERROR : WireFormat.FORMERR; // RFC 5936 4.2: whole zones go by TCP only
+        return incremental || tcp ? WireFormat.NOERROR : WireFormat.FORMERR; // RFC 5936 4.2: AXFR requires TCP
     }
 
     private void write(
@@ -377,7 +381,7 @@ final class TransferHandler implements AutoCloseable {
         Long clientSerial = incremental ? clientSerial(message) : null;
         records.writeSoa(contents.serial());
         if (incremental && (!tcp || (clientSerial != null && !ZoneContents.isNewer(contents.serial(), clientSerial)))) {
-            writer.flush(); // RFC 1995 2: nothing newer, or too much for a datagram
+            writer.flush(); // RFC 1995 2: up to date, or too large for UDP
             return;
         }
         List<ZoneJournal.Step> steps =

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A zone, or its changes, as records for a transfer. Of each name, secondaries get the usual answer. For one thread. */
+/**
+ * Writes a zone, or its changes, as transfer records. Secondaries get only the default answer of each name. Not
+ * thread-safe.
+ */
 final class TransferRecords {
 
     private record FlatRecord(RecordType type, int ttlSeconds, RecordData data) {}
@@ -21,7 +24,7 @@ final class TransferRecords {
         this.origin = WireName.of(contents.origin());
     }
 
-    /** Writes the SOA record as it was at this serial number. */
+    /** Writes the SOA record with the given serial. */
     void writeSoa(long serial) throws IOException {
         byte[] data = ZoneSnapshot.encodeSoa(contents);
         WireFormat.putInt(data, data.length - 20, (int) serial);

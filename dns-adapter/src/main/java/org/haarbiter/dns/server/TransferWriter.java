@@ -9,10 +9,13 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.TSIG;
 import org.xbill.DNS.TSIGRecord;
 
-/** Writes the records of a zone into messages of about 16 KB, each signed where the query was (RFC 5936, RFC 8945 5.3.1). For one thread. */
+/**
+ * Packs a zone's records into messages of about 16 KB, each signed if the query was (RFC 5936, RFC 8945 5.3.1). Not
+ * thread-safe.
+ */
 final class TransferWriter {
 
-    /** The usual size of a message. Longer messages compress no better, and the receiver holds each as a whole. */
+    /** The target message size. Larger messages compress no better, and the receiver buffers each one in full. */
     private static final int TARGET_BYTES = 16 * 1024;
 
     private final byte[] query;
@@ -30,8 +33,8 @@ final class TransferWriter {
     /**
      * Creates the writer for one transfer.
      *
-     * @param query the query, whose question is repeated in each message; its name is the zone's
-     * @param origin the zone's name in small letters
+     * @param query the query, whose question names the zone and is repeated in each message
+     * @param origin the zone name in lower case
      * @param key the key that signed the query; null if it is unsigned
      * @param signature the query's signature
      */
@@ -52,7 +55,7 @@ final class TransferWriter {
 
     private void startMessage() {
         System.arraycopy(query, 0, buffer, 0, questionEnd);
-        buffer[2] = (byte) (0x84 | (query[2] & 0x01)); // a response, authoritative
+        buffer[2] = (byte) (0x84 | (query[2] & 0x01)); // QR and AA
         buffer[3] = 0;
         WireFormat.putShort(buffer, 4, 1);
         Arrays.fill(buffer, 6, WireFormat.HEADER_BYTES, (byte) 0);
@@ -78,7 +81,7 @@ final class TransferWriter {
         recordCount++;
     }
 
-    /** Sends the records that haven't been sent yet. */
+    /** Sends the buffered records. */
     void flush() throws IOException {
         WireFormat.putShort(buffer, 6, recordCount);
         if (key != null) {
@@ -94,7 +97,7 @@ final class TransferWriter {
         startMessage();
     }
 
-    /** How many bytes were sent. */
+    /** The number of bytes sent. */
     long sentBytes() {
         return sentBytes;
     }

@@ -6,24 +6,24 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key that signs transfers and notifications (TSIG, RFC 8945).
+ * A key that signs zone transfers and NOTIFY messages (TSIG, RFC 8945).
  *
- * @param name the key's name as the other side has it; a missing final dot is added, letters become lower case
+ * @param name the key name configured on the peer; converted to lower case, and a missing trailing dot is added
  * @param algorithm {@code hmac-sha256}, or hmac-sha1, -sha224, -sha384, -sha512
  * @param secret in base64
  */
 public record TsigKey(String name, String algorithm, String secret) {
 
-    /** The algorithm that is used if no other is asked for. */
+    /** The default TSIG algorithm. */
     public static final String DEFAULT_ALGORITHM = "hmac-sha256";
 
     static final List<String> ALGORITHMS =
             List.of("hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512");
 
     /**
-     * Checks all parts.
+     * Validates all components.
      *
-     * @throws IllegalArgumentException with one line for each mistake; the secret is never in it
+     * @throws IllegalArgumentException with one line per error; never includes the secret
      */
     public TsigKey {
         name = ZoneContents.origin(name);
@@ -52,7 +52,7 @@ public record TsigKey(String name, String algorithm, String secret) {
         try {
             return Base64.getDecoder().decode(secret.strip()).length > 0;
         } catch (IllegalArgumentException e) {
-            return false; // said by the caller, without the secret, which the exception may quote
+            return false; // the caller reports it; the exception may quote the secret
         }
     }
 

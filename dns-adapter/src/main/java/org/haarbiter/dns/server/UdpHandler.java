@@ -8,10 +8,10 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Arrays;
 
-/** Handles queries and responses as datagrams, on one thread. Queries that arrived in one batch are answered in one batch. */
+/** Handles UDP queries on one thread. Responses to a batch of datagrams are flushed together. */
 final class UdpHandler extends ChannelInboundHandlerAdapter {
 
-    /** The size limit of a query. No real query is as long; a longer packet is cut off, and is then malformed. */
+    /** The maximum query size. No real query is this long; a longer packet is truncated and treated as malformed. */
     static final int MAX_QUERY_BYTES = 1_500;
 
     private final ServerContext server;
@@ -45,7 +45,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
         content.getBytes(content.readerIndex(), query, 0, bytes);
         byte[] address = client.getAddress().getAddress();
         if (client.getPort() == 0) {
-            server.metrics().unanswerable.increment(); // only a forger sends from there, and nothing can be sent there
+            server.metrics().unanswerable.increment(); // port 0 is spoofed and cannot be replied to
             return;
         }
         int length = responder.respond(query, bytes, Cidr.high(address), Cidr.low(address), false, response);
@@ -69,7 +69,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
 
                 @Override
                 public void done() {
-                    // nothing waits for it
+                    // no per-query state
                 }
             });
         }
@@ -77,7 +77,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
 
     private void send(ChannelHandlerContext context, InetSocketAddress client, byte[] bytes, int length) {
         if (!context.channel().isWritable()) {
-            // The kernel's buffer is full and so is ours: the client asks again.
+            // Both the kernel buffer and the channel buffer are full; the client will retry.
             server.metrics().overloadDropped.increment();
             return;
         }
@@ -93,7 +93,7 @@ final class UdpHandler extends ChannelInboundHandlerAdapter {
 
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
-        // The socket stays open: one client that can't be reached is no reason to be silent for the others.
+        // Keep the socket open: one unreachable client must not affect the others.
         if (error instanceof IOException) {
             server.metrics().sendFailures.increment();
             server.warnings()

@@ -4,19 +4,22 @@ import java.math.BigInteger;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Orders turns by weight. Each participant gets its share of any long run of turns, and none has many in a row. */
+/**
+ * Builds a weighted round-robin schedule. Each entry gets its share of the slots, spread evenly rather than in bursts.
+ */
 final class WeightedRoundRobin {
 
-    /** The approximate limit on the turns of a round; a share is accurate to about a hundredth. */
+    /** The approximate maximum length of a round, which makes shares accurate to about 1%. */
     private static final int MAX_SLOTS = 100;
 
     private WeightedRoundRobin() {}
 
     /**
-     * The order of turns in one round.
+     * Computes the schedule for one round.
      *
-     * @param weights each participant's share, relative to the others, 1 or more
-     * @return the participants' numbers, each at least once; some {@value #MAX_SLOTS} turns if the shares can't be met with fewer
+     * @param weights the relative weight of each entry, 1 or more
+     * @return the entry indexes, each at least once; about {@value #MAX_SLOTS} slots if the weights cannot be met with
+     *     fewer
      */
     static IntStream of(List<Integer> weights) {
         long sum = weights.stream().mapToLong(Integer::longValue).sum();
@@ -27,7 +30,7 @@ final class WeightedRoundRobin {
         int divisor = IntStream.of(slots).reduce(0, WeightedRoundRobin::greatestCommonDivisor);
         int totalSlots = IntStream.of(slots).sum();
         int roundLength = divisor == 0 ? 0 : totalSlots / divisor;
-        // Whoever has waited for the most of its due is next: the smooth weighted round robin of load balancers.
+        // Smooth weighted round robin, as in load balancers: the entry with the most credit is next.
         int[] credit = new int[slots.length];
         int[] order = new int[roundLength];
         for (int slot = 0; slot < roundLength; slot++) {

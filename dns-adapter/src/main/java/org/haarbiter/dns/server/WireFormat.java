@@ -1,6 +1,6 @@
 package org.haarbiter.dns.server;
 
-/** Numbers and places of the wire format (RFC 1035 4, RFC 6891). No state; any thread. */
+/** Constants and big-endian accessors for the DNS wire format (RFC 1035 4, RFC 6891). Stateless. */
 final class WireFormat {
 
     static final int HEADER_BYTES = 12;
@@ -38,14 +38,14 @@ final class WireFormat {
         return (getShort(bytes, offset) << 16) | getShort(bytes, offset + 2);
     }
 
-    /** Returns where the next byte goes. */
+    /** Writes a 16-bit value and returns the next offset. */
     static int putShort(byte[] bytes, int offset, int value) {
         bytes[offset] = (byte) (value >>> 8);
         bytes[offset + 1] = (byte) value;
         return offset + 2;
     }
 
-    /** Returns where the next byte goes. */
+    /** Writes a 32-bit value and returns the next offset. */
     static int putInt(byte[] bytes, int offset, int value) {
         putShort(bytes, offset, value >>> 16);
         return putShort(bytes, offset + 2, value);

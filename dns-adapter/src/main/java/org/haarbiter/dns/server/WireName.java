@@ -5,12 +5,12 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Names as they stand in packets. No state; any thread. */
+/** Encodes, hashes and validates domain names in wire format. Stateless. */
 final class WireName {
 
     static final int MAX_BYTES = 255;
 
-    /** The hash of the root name. Labels are joined to it from the right, so that each suffix of a name gets its hash, too. */
+    /** The hash of the root name. Labels are combined from the right, which also yields the hash of every suffix. */
     static final int ROOT_HASH = 17;
 
     private static final Pattern LABEL = Pattern.compile("[A-Za-z0-9_-]{1,63}");
@@ -25,7 +25,7 @@ final class WireName {
 
     private WireName() {}
 
-    /** The byte as DNS compares it: A to Z become lower case. */
+    /** Converts A to Z to lower case, as DNS name comparison requires. */
     static byte toLower(byte letter) {
         return LOWER_CASE[letter & 0xff];
     }
@@ -40,12 +40,14 @@ final class WireName {
         return suffixHash * 0x0100_0193 + labelHash;
     }
 
-    /** The hash of the wildcard right below a name. */
+    /** The hash of the wildcard directly below a name. */
     static int wildcardHash(int hash) {
         return combineHashes(hashByte(1, (byte) '*'), hash);
     }
 
-    /** The bytes of an absolute name, with a final dot, in small letters. It must have no {@link #validate}. */
+    /**
+     * Encodes an absolute name, with a trailing dot, in lower-case wire format. The name must pass {@link #validate}.
+     */
     static byte[] of(String absolute) {
         if (absolute.equals(".")) {
             return new byte[1];
@@ -64,7 +66,7 @@ final class WireName {
         return wire;
     }
 
-    /** The hash of a whole name, in small letters. */
+    /** The hash of a complete lower-case name. */
     static int hash(byte[] wire) {
         return hash(wire, 0);
     }
@@ -81,7 +83,7 @@ final class WireName {
         return combineHashes(label, hash(wire, end));
     }
 
-    /** The absolute form of a name in a zone; {@code @} is the zone itself. */
+    /** The absolute form of a name in a zone; {@code @} is the zone apex. */
     static String absolute(String name, String origin) {
         if (name.equals("@")) {
             return origin;
@@ -92,7 +94,7 @@ final class WireName {
         return origin.equals(".") ? name + "." : name + "." + origin;
     }
 
-    /** The reason why an absolute name, with a final dot, is invalid, as a sentence; null if it is valid. */
+    /** Returns why an absolute name, with a trailing dot, is invalid, or null if it is valid. */
     static @Nullable String validate(String absolute, boolean allowWildcard) {
         if (absolute.equals(".")) {
             return null;
@@ -111,7 +113,10 @@ final class WireName {
         return null;
     }
 
-    /** The reason why a record's target is invalid; null if it is valid. Its length together with the zone's name isn't checked. */
+    /**
+     * Returns why a record's target is invalid, or null if it is valid. The length including the zone name is not
+     * checked.
+     */
     static @Nullable String validateTarget(String target) {
         return validate(target.endsWith(".") ? target : target + ".", false);
     }

@@ -13,18 +13,18 @@ import org.pcollections.PMap;
 import org.pcollections.TreePMap;
 
 /**
- * The whole contents of a zone at one serial number. Immutable; any thread. {@link #next} makes the zone's next state from this
- * one, and checks only the changes. Contents that share their record sets are encoded anew only where they differ.
+ * The complete contents of a zone at one serial. Immutable. {@link #next} derives the next version and validates only
+ * the changes. Versions share their unchanged record sets, so only the differences are re-encoded.
  */
 public final class ZoneContents {
 
-    /** The name of the TXT record that the server generates for each query. It tells how old the server's data is. */
+    /** The name of a TXT record, generated for each query, that reports how stale the server's data is. */
     public static final String STATE_NAME = "_ha-state";
 
     /** The largest serial number. */
     public static final long MAX_SERIAL = 0xffff_ffffL;
 
-    /** The largest share of a record: how often it comes first, relative to the others. */
+    /** The maximum weight of a record, which is the relative frequency with which it is listed first. */
     public static final int MAX_WEIGHT = 1_000_000;
 
     private static final int MAX_RECORDS = 1_000;
@@ -35,13 +35,13 @@ public final class ZoneContents {
     private final long serial;
     private final StartOfAuthority authority;
     private final List<String> nameServers;
-    /** Shared with the contents before and after, but for the names that differ. */
+    /** A persistent map, structurally shared with earlier and later versions. */
     private final PMap<String, List<RecordSet>> names;
-    /** The identity by which derived contents know these contents, so that they don't keep their predecessors alive. */
+    /** Identifies this version to derived versions, without keeping it reachable. */
     private final Object identity = new Object();
 
     private final @Nullable Object parentIdentity;
-    /** The names that were put or removed since the previous contents. */
+    /** The names that were put or removed since the parent version. */
     private final Set<String> modifiedNames;
 
     private ZoneContents(
@@ -62,28 +62,28 @@ public final class ZoneContents {
     }
 
     /**
-     * A zone without names.
+     * Returns a builder for an empty zone.
      *
-     * @param origin such as {@code db.example.}; a missing final dot is added, letters become small
+     * @param origin such as {@code db.example.}; converted to lower case, and a missing trailing dot is added
      * @param serial 0 to {@link #MAX_SERIAL}
-     * @param nameServers the names of the zone's servers, one or more; relative ones count from the zone
+     * @param nameServers the zone's name servers, one or more; names without a trailing dot are relative to the zone
      */
     public static Builder of(String origin, long serial, StartOfAuthority authority, List<String> nameServers) {
         return new Builder(origin(origin), serial, authority, List.copyOf(nameServers), TreePMap.empty(), null);
     }
 
-    /** The zone's name in the form that this package uses: lower case, with a final dot. */
+    /** Normalizes a zone name to lower case with a trailing dot. */
     static String origin(String name) {
         String lower = name.toLowerCase(Locale.ROOT);
         return lower.endsWith(".") ? lower : lower + ".";
     }
 
-    /** A builder that starts with the same names, under another serial number. */
+    /** Returns a builder that starts with the same names and a new serial. */
     public Builder next(long nextSerial) {
         return new Builder(origin, nextSerial, authority, nameServers, names, identity);
     }
 
-    /** The zone's name in small letters, with a final dot. */
+    /** The zone name in lower case, with a trailing dot. */
     public String origin() {
         return origin;
     }
@@ -103,12 +103,12 @@ public final class ZoneContents {
         return nameServers;
     }
 
-    /** Record sets by relative name in small letters, {@code @} being the zone itself. In no order. */
+    /** The record sets by relative lower-case name, with {@code @} for the apex. The order is unspecified. */
     public Map<String, List<RecordSet>> names() {
         return names;
     }
 
-    /** True where the SOA record, but for its serial number, and the NS records are the same. */
+    /** Whether the SOA record, ignoring its serial, and the NS records are equal. */
     boolean hasSameApex(ZoneContents other) {
         return origin.equals(other.origin)
                 && authority.equals(other.authority)
@@ -128,18 +128,18 @@ public final class ZoneContents {
         return changed;
     }
 
-    /** The record sets of a name; empty where it has none. */
+    /** The record sets of a name; empty if it has none. */
     List<RecordSet> sets(String name) {
         return names.getOrDefault(name, List.of());
     }
 
-    /** RFC 1982: true where the serial number is after the other one, on a circle of 2^32. */
+    /** Whether {@code serial} is after {@code other} in serial number arithmetic, modulo 2^32 (RFC 1982). */
     static boolean isNewer(long serial, long other) {
         int distance = (int) (serial - other);
         return distance > 0;
     }
 
-    /** Contents in the making. For one thread. */
+    /** Builds zone contents. Not thread-safe. */
     public static final class Builder {
         private final String origin;
         private final long serial;
@@ -173,10 +173,11 @@ public final class ZoneContents {
         }
 
         /**
-         * Gives a name its record sets, in place of those it had. Mistakes are told by {@link #build}.
+         * Replaces the record sets of a name. Errors are reported by {@link #build}.
          *
-         * @param name relative to the zone, {@code @} for the zone itself; {@code *.x} stands for all names below x that don't exist
-         * @param sets one or more, each of another type
+         * @param name relative to the zone, {@code @} for the apex; the wildcard {@code *.x} covers all nonexistent
+         *     names below x
+         * @param sets one or more, each of a different type
          */
         public Builder put(String name, List<RecordSet> sets) {
             String key = name.toLowerCase(Locale.ROOT);
@@ -189,12 +190,12 @@ public final class ZoneContents {
             return this;
         }
 
-        /** Gives a name one record set. */
+        /** Replaces the record sets of a name with a single set. */
         public Builder put(String name, RecordSet set) {
             return put(name, List.of(set));
         }
 
-        /** Takes a name out; nothing happens where there is none. */
+        /** Removes a name if it exists. */
         public Builder remove(String name) {
             String key = name.toLowerCase(Locale.ROOT);
             names = names.minus(key);
@@ -203,9 +204,9 @@ public final class ZoneContents {
         }
 
         /**
-         * The contents. May be called once.
+         * Builds the contents. May be called only once.
          *
-         * @throws IllegalArgumentException with one line for each mistake
+         * @throws IllegalArgumentException with one line per error
          */
         public ZoneContents build() {
             if (built) {

@@ -6,7 +6,7 @@ import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The last changes of one zone, for secondaries that have an older serial number (RFC 1995). Thread-safe. */
+/** The recent changes of one zone, for incremental transfers to secondaries (RFC 1995). Thread-safe. */
 final class ZoneJournal {
 
     private static final int MAX_STEPS = 1_000;
@@ -21,7 +21,7 @@ final class ZoneJournal {
      */
     record Step(long from, long to, List<NameChange> names) {}
 
-    /** One name's record sets before and after; empty where it had none. */
+    /** One name's record sets before and after a change; empty if it had none. */
     record NameChange(String name, List<RecordSet> before, List<RecordSet> after) {}
 
     private final Deque<Step> steps = new ArrayDeque<>();
@@ -30,7 +30,7 @@ final class ZoneJournal {
     /** Records a change of the zone. */
     synchronized void add(ZoneContents before, ZoneContents after) {
         if (!before.hasSameApex(after)) {
-            steps.clear(); // rare: whoever has an older one gets the whole zone
+            steps.clear(); // rare; secondaries fall back to a full transfer
             nameCount = 0;
             return;
         }
@@ -45,7 +45,7 @@ final class ZoneJournal {
         }
     }
 
-    /** All steps from a serial number on, up to another; null where they aren't known any more. */
+    /** The steps from {@code serial} to {@code targetSerial}; null if the journal no longer covers them. */
     synchronized @Nullable List<Step> between(long serial, long targetSerial) {
         List<Step> found = new ArrayList<>();
         for (Step step : steps) {

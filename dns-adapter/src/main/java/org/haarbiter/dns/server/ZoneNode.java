@@ -5,8 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One name of a zone, or a name that exists only because others are below it. A query visits objects all over the memory, and each
- * may be slow to fetch. So its path has few objects, which keep the needed data in fields of their own. Immutable; any thread.
+ * One name of a zone, possibly an empty non-terminal. Each object that a query dereferences may be a cache miss, so the
+ * data it needs is inlined in as few objects as possible. Immutable.
  */
 final class ZoneNode {
 
@@ -20,7 +20,7 @@ final class ZoneNode {
     final @Nullable EncodedSet firstSet;
 
     final EncodedSet[] otherSets;
-    /** How many names with records stand below this one. */
+    /** The number of descendant names that have records. */
     final int descendants;
     /** True for the state name, whose answer is generated for each query. */
     final boolean stateName;

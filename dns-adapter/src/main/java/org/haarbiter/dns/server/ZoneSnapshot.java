@@ -7,15 +7,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A zone at one serial number, encoded for answering: a hash table of its names. The next snapshot shares all buckets except those
- * of the names that differ. Immutable; any thread.
+ * A zone at one serial, encoded for answering as a hash table of its names. The next snapshot shares all buckets except
+ * those of changed names. Immutable.
  */
 final class ZoneSnapshot {
 
     final ZoneContents contents;
     final byte[] origin;
     final int originHash;
-    /** The SOA record as negative answers carry it: its TTL says how long they may be kept (RFC 2308 5). */
+    /** The SOA record for negative answers; its TTL is the negative caching TTL (RFC 2308 5). */
     final EncodedAnswer negativeSoa;
 
     private final @Nullable ZoneNode[] buckets;
@@ -38,7 +38,7 @@ final class ZoneSnapshot {
     /**
      * Encodes the contents.
      *
-     * @param previous the previous snapshot of the same zone; unchanged names are taken from it
+     * @param previous the previous snapshot of the same zone, whose unchanged names are reused
      */
     static ZoneSnapshot of(ZoneContents contents, RegionNames regions, @Nullable ZoneSnapshot previous) {
         int names = contents.names().size();
@@ -51,7 +51,7 @@ final class ZoneSnapshot {
                 .buildIncremental(previous.contents);
     }
 
-    /** The node of exactly this name; null where there is none. The name is in small letters, its hash that of {@link WireName}. */
+    /** The node with exactly this name, or null. The name must be in lower case and hashed by {@link WireName}. */
     @Nullable
     ZoneNode find(byte[] bytes, int from, int to, int hash) {
         for (ZoneNode node = buckets[index(hash)]; node != null; node = node.next) {
@@ -62,7 +62,7 @@ final class ZoneSnapshot {
         return null;
     }
 
-    /** The node of the wildcard right below this name; null where there is none. */
+    /** The wildcard node directly below this name, or null. */
     @Nullable
     ZoneNode wildcard(byte[] bytes, int from, int to, int hash) {
         int wildcardHash = WireName.wildcardHash(hash);
@@ -79,7 +79,7 @@ final class ZoneSnapshot {
         return null;
     }
 
-    /** How many names there are, with those that exist only because others stand below them. */
+    /** The number of names, including empty non-terminals. */
     int size() {
         return size;
     }
@@ -112,7 +112,7 @@ final class ZoneSnapshot {
                 .array();
     }
 
-    /** The hash table while it is put together. */
+    /** Builds the hash table. */
     private static final class TableBuilder {
         private final ZoneContents contents;
         private final RegionNames regions;
@@ -180,7 +180,7 @@ final class ZoneSnapshot {
         /** Updates the name's node to match the contents. */
         private void put(String name) {
             if (name.equals("@")) {
-                return; // encoded with the apex, always
+                return; // always encoded with the apex
             }
             byte[] wire = WireName.of(WireName.absolute(name, contents.origin()));
             ZoneNode old = node(wire);
@@ -198,8 +198,8 @@ final class ZoneSnapshot {
         }
 
         /**
-         * Tells all names above that they have one more, or one less, name below them. This creates and drops the names that exist only to
-         * bear others.
+         * Adjusts the descendant count of all ancestors by {@code delta}, creating and dropping empty non-terminals as
+         * needed.
          */
         private void updateAncestors(byte[] wire, int delta) {
             for (int offset = 1 + wire[0]; wire.length - offset >= origin.length; offset += 1 + wire[offset]) {
@@ -240,7 +240,10 @@ final class ZoneSnapshot {
             size -= unlink(wire, WireName.hash(wire)) ? 1 : 0;
         }
 
-        /** Takes a name out of its bucket. The nodes are shared with the snapshot before, so that a new bucket is made of copies. */
+        /**
+         * Removes a name from its bucket. Copies the remaining nodes, because they are shared with the previous
+         * snapshot.
+         */
         private boolean unlink(byte[] wire, int hash) {
             int index = index(hash);
             ZoneNode remaining = null;

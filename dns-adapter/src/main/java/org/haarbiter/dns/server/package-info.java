@@ -1,7 +1,6 @@
 /**
- * An authoritative DNS server over UDP and TCP, for zones whose contents are handed to it whole and in order of their serial
- * numbers. Queries are answered from an encoded, immutable snapshot; transfers, signatures and notifications go another way,
- * through dnsjava, on threads of their own.
+ * An authoritative DNS server over UDP and TCP. It is given complete zone contents in serial order and answers queries
+ * from an encoded, immutable snapshot. Transfers, signatures and NOTIFY messages use dnsjava on separate threads.
  */
 @NullMarked
 package org.haarbiter.dns.server;

@@ -28,14 +28,14 @@ import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 
 /**
- * The names in the arbiter's block of a file. Hosts files have no TTL: there every name counts as having the wanted TTL. For one
- * thread.
+ * The records in the arbiter-managed block of a file. Hosts files have no TTLs, so their records are assumed to have
+ * the desired TTL. Not thread-safe.
  */
 final class ManagedBlock {
 
     private static final String EPOCH_PREFIX = "# epoch ";
 
-    /** The SOA record's timers (RFC 1035 section 3.3.13): for secondaries, and for how long "no such name" is kept. */
+    /** The SOA timers for secondaries and negative caching (RFC 1035 section 3.3.13). */
     private static final int REFRESH_SECONDS = 3_600;
 
     private static final int RETRY_SECONDS = 600;
@@ -54,9 +54,9 @@ final class ManagedBlock {
     }
 
     /**
-     * Reads a block.
+     * Parses a block.
      *
-     * @throws IOException naming the line that isn't of this format
+     * @throws IOException if a line is not in this format; the message quotes the line
      */
     static ManagedBlock parse(Format format, Name zone, List<String> lines) throws IOException {
         ManagedBlock block = new ManagedBlock(format, zone);
@@ -111,7 +111,7 @@ final class ManagedBlock {
                 .add(record);
     }
 
-    /** A group's records in this block, compared with the wanted records. */
+    /** Compares a group's records in this block with the desired records. */
     RecordComparison compare(GroupRecords desired) {
         return RecordComparison.of(desired, key -> lookup(key, desired));
     }
@@ -135,7 +135,7 @@ final class ManagedBlock {
         return withTtl;
     }
 
-    /** Replaces a group's names in this block with the wanted names. */
+    /** Replaces a group's records in this block with the desired records. */
     void put(GroupRecords desired) {
         desired.allNames().forEach(records::remove);
         add(new TXTRecord(desired.epochName(), DClass.IN, desired.epochTtlSeconds(), Long.toString(desired.epoch())));
@@ -167,7 +167,8 @@ final class ManagedBlock {
         List<String> lines = new ArrayList<>();
         if (soa != null) {
             String[] names = soa.strip().split("\\s+", -1);
-            // The clock makes it grow also where the file was lost; secondaries keep to the higher one (RFC 1982).
+            // Using the clock keeps the serial increasing even if the file was lost; secondaries ignore a lower one
+            // (RFC 1982).
             serial = Math.max(serial + 1, clock.instant().getEpochSecond()) & 0xffff_ffffL;
             lines.add(new SOARecord(
                             zone,

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 
 /**
- * A file with a block of the arbiter's between two marker lines. The text outside the block stays, line for line. Each change
- * replaces the old file with a new one. Thread-safe.
+ * A file with an arbiter-managed block between two marker lines. Lines outside the block are preserved. Each change
+ * replaces the file atomically. Thread-safe.
  */
 final class ManagedFile {
 
@@ -37,10 +37,7 @@ final class ManagedFile {
     private static final long POLL_NANOS = 2_000_000;
     private static final Set<PosixFilePermission> READABLE_BY_ALL = PosixFilePermissions.fromString("rw-r--r--");
 
-    /**
-     * The locks between this process's threads, one for each file that the settings name. A process's file locks don't keep its own
-     * threads apart.
-     */
+    /** One in-process lock per configured file, because file locks do not exclude threads of the same process. */
     private static final ConcurrentHashMap<Path, ReentrantLock> THREAD_LOCKS = new ConcurrentHashMap<>();
 
     private final Path configuredPath;
@@ -62,21 +59,21 @@ final class ManagedFile {
         this.endMarker = commentPrefix + " END HA Arbiter " + zone;
     }
 
-    /** The whole file. */
+    /** The lines of the file, split at the markers. */
     private record Content(List<String> before, List<String> block, List<String> after) {}
 
-    /** A change to the names, made while nobody else writes. It returns true if the names are to be written. */
+    /** A change to the block, applied under the lock. It returns true if the block must be written. */
     interface Change {
         boolean apply(ManagedBlock block);
     }
 
-    /** The names as they are now; none where there is no file, or no block in it. */
+    /** Reads the current block; empty if the file or the block does not exist. */
     ManagedBlock read() throws IOException {
         return ManagedBlock.parse(format, zone, readContent(realPath()).block());
     }
 
     /**
-     * Reads, changes and writes the file, excluding all other processes that use this file with this class.
+     * Reads, changes and writes the file under a lock that excludes all other processes that use this class.
      *
      * @return whether the file was written
      */
@@ -119,7 +116,7 @@ final class ManagedFile {
         }
     }
 
-    /** The file's real path. A rename onto a link would leave the link's target unchanged. */
+    /** Resolves symbolic links, because a rename onto a link would leave the link's target unchanged. */
     private Path realPath() throws IOException {
         if (Files.exists(configuredPath)) {
             return configuredPath.toRealPath();
@@ -127,7 +124,10 @@ final class ManagedFile {
         return directory(configuredPath).toRealPath().resolve(configuredPath.getFileName());
     }
 
-    /** The path of a helper file beside the file. Its name begins with a dot, so programs that read all files of a directory skip it. */
+    /**
+     * The path of a helper file in the same directory. It is a dotfile, so programs that load the entire directory skip
+     * it.
+     */
     private static Path siblingFile(Path file, String suffix) {
         return file.resolveSibling("." + file.getFileName() + "." + suffix);
     }
@@ -138,7 +138,7 @@ final class ManagedFile {
             if (Files.size(file) > MAX_BYTES) {
                 throw new IOException("it has " + Files.size(file) + " bytes (must have at most " + MAX_BYTES + ")");
             }
-            // Each byte is a character here, so that lines that aren't ours are written as they were read.
+            // ISO-8859-1 maps bytes one to one, so unmanaged lines are written back unchanged.
             lines = Files.readAllLines(file, StandardCharsets.ISO_8859_1);
         } catch (NoSuchFileException e) {
             lines = List.of();
@@ -172,7 +172,7 @@ final class ManagedFile {
         lines.addAll(content.after());
         Path tempFile = siblingFile(file, "new");
         try {
-            Files.deleteIfExists(tempFile); // of a process that died here
+            Files.deleteIfExists(tempFile); // left over from a crash
             try (FileChannel channel =
                     FileChannel.open(tempFile, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
                 copyOwnerAndPermissions(file, tempFile);
@@ -204,7 +204,7 @@ final class ManagedFile {
     private static void copyOwnerAndPermissions(Path file, Path tempFile) throws IOException {
         PosixFileAttributeView view = Files.getFileAttributeView(tempFile, PosixFileAttributeView.class);
         if (!Files.exists(file)) {
-            // Not by the umask: the DNS server that reads it runs as somebody else.
+            // Ignore the umask: the DNS server that reads the file runs as another user.
             view.setPermissions(READABLE_BY_ALL);
             return;
         }
@@ -230,7 +230,7 @@ final class ManagedFile {
         view.setPermissions(original.permissions());
     }
 
-    /** The exception as a sentence for an operator, who needn't know the names of exceptions. */
+    /** Describes the exception for an operator, without Java exception names. */
     String describe(IOException e) {
         if (e instanceof AccessDeniedException) {
             return configuredPath + ": permission denied for " + e.getMessage()
@@ -242,7 +242,7 @@ final class ManagedFile {
         return configuredPath + ": " + e.getMessage();
     }
 
-    /** The reason why the file couldn't be written, found without writing it; null if none is found. */
+    /** Checks whether the file can be written, without writing it. Returns the error, or null if none is found. */
     @Nullable
     String checkWritable() {
         try {

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The command that tells the file's reader that the file has changed. One run at a time; any thread. */
+/** The command that makes the DNS server reload the file. Thread-safe; runs are serialized. */
 final class ReloadCommand {
 
     private static final int MAX_QUOTED_BYTES = 300;
@@ -19,16 +19,16 @@ final class ReloadCommand {
     private final Duration timeout;
 
     /**
-     * Creates the command; runs nothing yet.
+     * Creates the command without running it.
      *
-     * @param command program and arguments; empty for nothing to run
+     * @param command the program and its arguments; empty for no command
      */
     ReloadCommand(List<String> command, Duration timeout) {
         this.command = List.copyOf(command);
         this.timeout = timeout;
     }
 
-    /** Runs the command. Returns the reason for its failure, as a sentence; null if it succeeded. */
+    /** Runs the command. Returns an error message, or null on success. */
     synchronized @Nullable String run() {
         if (command.isEmpty()) {
             return null;
@@ -37,7 +37,8 @@ final class ReloadCommand {
         Path output = null;
         Process process = null;
         try {
-            // Into a file: nobody has to read along, and a child that outlives the command holds nothing up.
+            // Redirect to a file: it needs no reader thread, and a child that outlives the command cannot block this
+            // call.
             output = Files.createTempFile("ha-arbiter-reload", ".out");
             process = new ProcessBuilder(command)
                     .redirectInput(
@@ -84,7 +85,7 @@ final class ReloadCommand {
         }
     }
 
-    /** The reason why the command couldn't be run, found without running it; null if none is found. */
+    /** Checks whether the command is executable, without running it. Returns the error, or null if none is found. */
     @Nullable
     String checkExecutable() {
         if (command.isEmpty()) {

@@ -23,11 +23,11 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * Names in a file that this process can write. The file is replaced whole, so a reader sees either the old or the new names. It
- * never goes back to an older epoch. If several processes write it at the same time, each sees the previous writer's changes. Only
- * a leader publishes: masters that don't share the file each write their own while they lead.
+ * Publishes records to a local file. The file is replaced atomically, so a reader sees either the old or the new
+ * records, and it never reverts to an older epoch. Concurrent writer processes each see the previous writer's changes.
+ * Only the leader publishes, so masters that do not share the file update their own only while they lead.
  *
- * <p>Thread-safe. Calls block the caller for their limit, and for that of the reload command.
+ * <p>Thread-safe. Calls block for at most their timeout plus the reload timeout.
  */
 public final class ZoneFileProvider implements DnsProvider {
 
@@ -39,12 +39,12 @@ public final class ZoneFileProvider implements DnsProvider {
     private final ReloadCommand reload;
     private final AuthoritativeServers servers;
 
-    /** True if the file was written, perhaps by an earlier process, and its reader hasn't been told. */
+    /** Set while a write, possibly by an earlier process, has not been followed by a successful reload. */
     private final AtomicBoolean reloadPending = new AtomicBoolean(true);
 
     private volatile boolean closed;
 
-    /** Creates the provider; neither reads nor writes yet. */
+    /** Creates the provider without accessing the file. */
     public ZoneFileProvider(ZoneFileSettings settings) {
         this(settings, Clock.systemUTC());
     }
@@ -74,8 +74,8 @@ public final class ZoneFileProvider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>All groups take one write, and one run of the reload command. If the command fails, the names are in the file, and the
-     * outcome is {@link Result#UNKNOWN}. The next call runs the command again.
+     * <p>All groups share one write and one run of the reload command. If the command fails, the records are in the
+     * file but the outcome is {@link Result#UNKNOWN}; the next call retries the command.
      */
     @Override
     public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
@@ -89,7 +89,7 @@ public final class ZoneFileProvider implements DnsProvider {
         try {
             file.update(block -> put(desired, block, outcomes), deadline);
         } catch (IOException e) {
-            // Whether the rename has happened isn't known; asked again, it is seen.
+            // The rename may or may not have happened; a retry finds out.
             return Collections.nCopies(desired.size(), new PublishOutcome(Result.UNKNOWN, file.describe(e)));
         }
         String error = reload();
@@ -157,7 +157,7 @@ public final class ZoneFileProvider implements DnsProvider {
     /**
      * {@inheritDoc}
      *
-     * <p>The file counts as the first server; the authoritative servers of the settings follow, if there are any.
+     * <p>The file is reported as the first server, followed by any configured authoritative servers.
      */
     @Override
     public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
@@ -190,7 +190,7 @@ public final class ZoneFileProvider implements DnsProvider {
         }
     }
 
-    /** Checks that the file could be written and the reload command run, without doing either. */
+    /** Checks that the file is writable and the reload command is executable, without side effects. */
     @Override
     public List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         List<Problem> warnings = new ArrayList<>();
@@ -202,7 +202,7 @@ public final class ZoneFileProvider implements DnsProvider {
         return warnings;
     }
 
-    /** Closes the provider; the file stays as it is. */
+    /** Closes the provider without changing the file. */
     @Override
     public void close() {
         closed = true;

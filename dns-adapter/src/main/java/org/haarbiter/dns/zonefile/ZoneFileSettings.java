@@ -10,16 +10,16 @@ import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for a file that holds names.
+ * The settings for publishing records to a file.
  *
- * @param zone the suffix of all names, e.g. {@code db.example.}; a missing final dot is added
- * @param file the file; it may be missing, but its directory must exist. Text outside the arbiter's block stays
+ * @param zone the suffix of all names, e.g. {@code db.example.}; a missing trailing dot is added
+ * @param file the file; it may be missing, but its directory must exist. Text outside the managed block is preserved
  * @param format the file's format
- * @param soa {@code PRIMARY-NAME-SERVER HOSTMASTER} for a block that begins with an SOA record of its own, whose serial number
- *     grows with each change; null for none. For zone files only
+ * @param soa {@code PRIMARY-NAME-SERVER HOSTMASTER} to start the block with an SOA record whose serial increases with
+ *     each change; null for none. For zone files only
  * @param reloadCommand run after each change, without a shell; empty for none
  * @param reloadTimeoutMillis the time after which the command is killed, 10 to 60000
- * @param authoritativeServers asked in the read-back besides the file, by address; empty for none
+ * @param authoritativeServers the addresses of servers to read back in addition to the file; empty for none
  */
 public record ZoneFileSettings(
         String zone,
@@ -31,18 +31,20 @@ public record ZoneFileSettings(
         List<HostPort> authoritativeServers)
         implements DnsSettings {
 
-    /** How the names are written. */
+    /** The file format. */
     public enum Format {
-        /** {@code ADDRESS NAME}, as in {@code /etc/hosts}: for dnsmasq, CoreDNS' plugin hosts, or the hosts of applications. */
+        /**
+         * {@code ADDRESS NAME}, as in {@code /etc/hosts}: for dnsmasq, the CoreDNS hosts plugin, or application hosts.
+         */
         HOSTS,
         /** Records as in RFC 1035 section 5: for programs that read zone files. */
         ZONE
     }
 
     /**
-     * Checks all parts.
+     * Validates all components.
      *
-     * @throws IllegalArgumentException with one line for each mistake
+     * @throws IllegalArgumentException with one line per error
      */
     public ZoneFileSettings {
         zone = DnsNameSyntax.absolute(zone);

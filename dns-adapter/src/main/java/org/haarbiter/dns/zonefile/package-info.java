@@ -1,6 +1,6 @@
 /**
- * Names in a file: a hosts file, or a part of a zone file that a DNS server includes. For set-ups without a DNS server that takes
- * updates.
+ * A DNS provider that writes a hosts file, or a zone file fragment that a DNS server includes. For deployments without
+ * a DNS server that accepts updates.
  */
 @NullMarked
 package org.haarbiter.dns.zonefile;

@@ -4,16 +4,19 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Goal;
 import org.jspecify.annotations.Nullable;
 
-/** The number of replicas that the open server's commits wait for, as it was set or observed. One thread. */
+/** Tracks the required acks of the writable server, as last set or observed. Not thread-safe. */
 final class AckTracker {
     private final HeartbeatTracker heartbeats;
     private int appliedAcks;
     private long appliedNanos;
 
-    /** The first heartbeat that tells a leader that commits wait for fewer replicas than the goal says; 0 while they wait for enough. */
+    /**
+     * Sequence of the first heartbeat that reports fewer required acks than the goal specifies; 0 if there is no
+     * shortfall.
+     */
     private long shortfallSequence;
 
-    /** The number of replicas that commits waited for when the heartbeat shortfallSequence was due. */
+    /** The required acks when heartbeat {@code shortfallSequence} was due. */
     private int shortfallAcks;
 
     AckTracker(HeartbeatTracker heartbeats) {
@@ -26,10 +29,10 @@ final class AckTracker {
     }
 
     /**
-     * The number of acknowledgements that commits wait for, now and until the next answer.
+     * Returns the required acks in effect from now until the next response.
      *
-     * @param reflectsPromotion true if the probe shows the effect of opening the server
-     * @param runningStep the step that is under way
+     * @param reflectsPromotion true if the probe reflects that writes were enabled
+     * @param runningStep the step in progress
      */
     int requiredAcks(Observation server, boolean reflectsPromotion, @Nullable Step runningStep) {
         int required = reflectsPromotion ? server.requiredAcks() : appliedAcks;
@@ -37,8 +40,9 @@ final class AckTracker {
     }
 
     /**
-     * True if commits wait for fewer replicas than the goal says, and no leader has answered since it could know that. Before commits
-     * wait again, the log must record that they didn't, or a proof would rely on their waiting.
+     * True if the required acks are below the goal's and no leader has responded to a heartbeat that reports this. The
+     * log must record the shortfall before the acks are raised again, or the lossless proof would rely on acks that
+     * were not required.
      */
     boolean hasUnreportedShortfall(Observation server, Goal goal) {
         if (!server.writable() || server.requiredAcks() >= goal.requiredAcks()) {
@@ -52,7 +56,7 @@ final class AckTracker {
         return !heartbeats.hasResponse(shortfallSequence);
     }
 
-    /** Notices whether somebody else has changed the number on the open server. Called while no step is under way. */
+    /** Detects an external change to the writable server's required acks. Called only while no step is running. */
     void detectDrift(Observation server, Goal goal, long startNanos, RevertedSettings drifts) {
         if (startNanos <= appliedNanos) {
             return;

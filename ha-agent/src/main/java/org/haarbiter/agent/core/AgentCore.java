@@ -22,12 +22,12 @@ import org.haarbiter.common.model.WatchdogStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The agent's decision logic. It takes the engine's observations and the leader's goal, and says which command the engine needs
- * next. Confined to one thread, except for {@link #hasLease}, {@link #leaseRemainingNanos} and {@link #graceNanos}. Times are
- * monotonic nanoseconds of this machine.
+ * The agent's decision logic. Derives the engine's next command from the engine's observations and the leader's goal.
+ * Confined to one thread, except for {@link #hasLease}, {@link #leaseRemainingNanos} and {@link #graceNanos}. Times are
+ * local monotonic nanoseconds.
  */
 public final class AgentCore {
-    /** Marks a server that has lost something. It replaces the ID of the server process whose history was whole. */
+    /** Marks a server that has lost data. Stored in place of the ID of the server process whose data was complete. */
     public static final String LOST = "lost";
 
     private final MemberIdentity identity;
@@ -46,10 +46,15 @@ public final class AgentCore {
     private final LastReport lastReport = new LastReport();
     private final ProbeFreshness probes = new ProbeFreshness();
 
-    /** The server as it was last seen; null while this agent has never reached it, so that nothing can be judged or commanded. */
+    /**
+     * The latest observation; null until this agent first reaches the server, so no decision or command is possible
+     * before then.
+     */
     private @Nullable Observation lastObservation;
 
-    /** The observation that says why the server was never reached; null before the first probe, and once the server was reached. */
+    /**
+     * Explains why the server has never been reached; null before the first probe and once the server has been reached.
+     */
     private @Nullable Observation failedObservation;
 
     private @Nullable Goal goal;
@@ -62,12 +67,13 @@ public final class AgentCore {
     /**
      * Creates the core of a new agent.
      *
-     * @param session a number that is drawn anew at each start
-     * @param storedStamp the newest stamp that an earlier agent of this member accepted; {@link EpochStamp#NONE} if the member was never adopted
-     * @param leaseEndNanos the end of the lease that an earlier agent held when it stopped in good order;
-     *     {@link Long#MIN_VALUE} if it isn't known
-     * @param completeInstance the server process that an earlier agent knew to hold everything it ever acknowledged; empty for none,
-     *     {@link #LOST} if the server has lost something
+     * @param session a random number chosen at each start
+     * @param storedStamp the latest stamp accepted by a previous agent of this member; {@link EpochStamp#NONE} if the
+     *     member was never adopted
+     * @param leaseEndNanos the expiry of the lease that the previous agent held when it stopped gracefully;
+     *     {@link Long#MIN_VALUE} if unknown
+     * @param completeInstance the server process that a previous agent knew to have all data it ever acknowledged;
+     *     empty for none, {@link #LOST} if the server has lost data
      */
     public AgentCore(
             MemberIdentity identity,
@@ -96,7 +102,7 @@ public final class AgentCore {
         this.fencing = new FencingPolicy(timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
         this.requester = new PeerLeaseRequester(identity, session, heartbeats, lease);
         this.completeness = new DataCompleteness(capabilities, knownEpoch, completeInstance);
-        // The agent of a cluster cannot close the HTTP connections to its nodes.
+        // The agent of an Elasticsearch cluster cannot close the HTTP connections to its nodes.
         ClientEviction eviction = new ClientEviction(
                 capabilities.positionKind().streamed() ? 0 : timeouts.clientEvictionMillis(), knownEpoch > 0);
         this.reconciler = new Reconciler(
@@ -117,13 +123,14 @@ public final class AgentCore {
     // The server.
 
     /**
-     * Takes the result of the engine's probe of the server.
+     * Processes the result of a probe.
      *
-     * @param startNanos when the probe began: later events may not show in it
+     * @param startNanos when the probe started; it may not reflect later events
      */
     public void onObservation(Observation observation, long startNanos) {
         if (observation.instance().isEmpty()) {
-            // It names no process: there is none that could have been restarted, have ended, or be told anything.
+            // The observation identifies no process, so there is no restart or exit to detect and no target for
+            // commands.
             failedObservation = lastObservation == null ? observation : null;
             return;
         }
@@ -134,14 +141,14 @@ public final class AgentCore {
     }
 
     /**
-     * Takes an observation of the server, from a probe or from a step.
+     * Processes an observation from a probe or a step.
      *
-     * @param effectiveNanos the time up to which the effects of finished steps show in the observation
+     * @param effectiveNanos the observation reflects the steps that finished by this time
      */
     private void onObservation(Observation observation, long startNanos, long effectiveNanos) {
         Observation before = lastObservation;
         if (observation.instance().equals(exitedInstance) && observation.state() != ServerState.DEAD) {
-            // The look began before the process was seen to end.
+            // The probe started before the process exit was detected.
             return;
         }
         probes.recordProbe(observation, startNanos);
@@ -184,13 +191,13 @@ public final class AgentCore {
         }
     }
 
-    /** Records that the previous server process can't write any more. */
+    /** Records that the previous server process can no longer write. */
     private void onProcessGone() {
         reconciler.onProcessExit();
         lease.reset();
     }
 
-    /** Records that the server's process has ended or is ending. The process watch reports this before any probe could tell. */
+    /** Records that the server process has exited or is exiting. The process watch detects this sooner than a probe. */
     public void onProcessExit(String instance, String evidence) {
         Observation last = lastObservation;
         if (last == null || !last.instance().equals(instance) || exitedInstance.equals(instance)) {
@@ -204,22 +211,22 @@ public final class AgentCore {
     }
 
     /**
-     * True once the server was probed; before that there is nothing to report. If the server wasn't reached, the masters are told why:
-     * see {@link MemberReport#serverReached}.
+     * True once the server has been probed; until then there is nothing to report. If the server was not reached, the
+     * report gives the reason: see {@link MemberReport#serverReached}.
      */
     public boolean hasProbed() {
         return lastObservation != null || failedObservation != null;
     }
 
-    /** The reason why the server was never reached since this agent's start; null if it was reached, or wasn't probed yet. */
+    /** Why this agent has never reached the server; null if it has, or before the first probe. */
     public @Nullable String unreachableReason() {
         Observation last = failedObservation;
         return last == null ? null : last.detail();
     }
 
     /**
-     * True if the server must be probed with the heartbeat that is due. While all is as it shall be, only every second heartbeat has a
-     * probe. A probe costs more than a heartbeat, and the end of the process is noticed without a probe.
+     * True if the next periodic heartbeat requires a probe. In steady state only every second heartbeat does, because a
+     * probe costs more than a heartbeat and a process exit is detected without one.
      */
     public boolean isProbeDue() {
         return !isSteady() || heartbeats.sequence() % 2 == 0;
@@ -242,17 +249,19 @@ public final class AgentCore {
         return converged && reconciler.isSteady();
     }
 
-    /** The state of the server's history that this member's next agent must know; empty if that agent may keep what it knows. */
+    /**
+     * The data completeness marker to persist for this member's next agent; empty to leave the stored marker unchanged.
+     */
     public String completenessMarker() {
         return completeness.marker(lastObservation);
     }
 
-    /** Records that the data which only this server held was saved. The sentence is for the switch log. */
+    /** Records that the server's errant transactions were exported. The message is for the audit log. */
     public void recordErrantExport(String message) {
         errantTransactions = message;
     }
 
-    /** The server's health, without the lease, which ends by the clock: see {@link #hasLease}. Null before the first probe. */
+    /** The server's health, excluding the time-dependent lease (see {@link #hasLease}); null before the first probe. */
     public @Nullable ServerHealth health() {
         Observation server = lastObservation;
         return server == null ? null : ServerHealth.of(server, probes, goal, reconciler, completeness);
@@ -260,14 +269,17 @@ public final class AgentCore {
 
     // The masters.
 
-    /** True if something has changed since the last heartbeat that a leader may be waiting for. The next heartbeat should then go early. */
+    /**
+     * True if state that a leader may be waiting for has changed since the last heartbeat. The next heartbeat should
+     * then be sent early.
+     */
     public boolean hasUnreportedChange() {
         return lastReport.isOutdated(report(), isPositionAwaited(), probes.probeStartNanos());
     }
 
     /**
-     * True if a switch waits for this server's position, or for what the server hears of its stream. The server must then be probed
-     * again as soon as a probe has ended.
+     * True if a switch is waiting for this server's position or stream progress. The server must then be probed
+     * continuously.
      */
     public boolean isPositionAwaited() {
         Goal currentGoal = goal;
@@ -278,7 +290,10 @@ public final class AgentCore {
                                 && capabilities.positionKind().streamed()));
     }
 
-    /** The next heartbeat, which must be sent at once. A heartbeat that is due goes to every master, an early one at least to the leader. */
+    /**
+     * Returns the next heartbeat, which must be sent immediately. Periodic heartbeats go to every master, early ones at
+     * least to the leader.
+     */
     public Heartbeat heartbeat(long nowNanos) {
         long sequence = heartbeats.recordSent(nowNanos);
         MemberReport report = report();
@@ -287,9 +302,10 @@ public final class AgentCore {
     }
 
     /**
-     * Takes a leader's answer. An answer that is older than the last accepted answer, or meant for another session, changes nothing.
+     * Processes a leader's response. Ignores a response that is older than the last accepted one or belongs to another
+     * session.
      *
-     * @param nowNanos the present time; a probe that begins from now on shows what the server did after this answer
+     * @param nowNanos the current time; probes that start from now on reflect the server's state after this response
      */
     public void onResponse(HeartbeatResponse response, long nowNanos) {
         Goal newGoal = response.goal();
@@ -308,7 +324,7 @@ public final class AgentCore {
         }
         requester.onLeaderResponse();
         if (newGoal.role() == TargetRole.REPLICA) {
-            // The log has it.
+            // The export has been logged.
             errantTransactions = "";
         }
         goal = newGoal;
@@ -316,8 +332,8 @@ public final class AgentCore {
             stamp = newGoal.stamp();
         }
         if (newGoal.role() == TargetRole.DRAINED || newGoal.role() == TargetRole.KILLED) {
-            // Draining must end by when the permission does: the leader counts on it where it loses sight of this
-            // member.
+            // Keep the current lease. Draining must end by its expiry: the leader relies on that if this member becomes
+            // unreachable.
             return;
         }
         if (newGoal.role() != TargetRole.PRIMARY) {
@@ -331,7 +347,7 @@ public final class AgentCore {
         }
     }
 
-    /** The goal that is being converged to; null before the first. */
+    /** The current goal; null before the first. */
     public @Nullable Goal goal() {
         return goal;
     }
@@ -339,8 +355,8 @@ public final class AgentCore {
     // The group's other agents.
 
     /**
-     * Takes evidence from outside the state directory that an earlier agent managed this server process. A writable server is then
-     * fenced unless a leader confirms it in time. Evidence for another process than the current one is ignored.
+     * Records evidence from outside the state directory that a previous agent managed this server process. A writable
+     * server is then fenced unless a leader confirms it in time. Evidence about any other process is ignored.
      */
     public void markPreviouslyAdopted(String instance) {
         Observation server = lastObservation;
@@ -350,22 +366,23 @@ public final class AgentCore {
     }
 
     /**
-     * Takes the time from which the lease of an earlier agent that crashed is counted. Without it, the lease is counted from the creation
-     * of this core, which comes late after a slow startup. Has no effect if the earlier agent handed over its lease.
+     * Sets the time from which the lease of a crashed previous agent is counted. By default it is counted from the
+     * creation of this core, which is late after a slow startup. Has no effect if the previous agent handed over its
+     * lease.
      */
     public void setLastRenewalBound(long nanos) {
         fencing.setLastRenewalBound(nanos);
     }
 
-    /** The agent's disk holds this epoch now. */
+    /** Records that the epoch has been persisted to disk. */
     public void onEpochPersisted(long epoch) {
         grantor.onEpochPersisted(epoch);
     }
 
     /**
-     * Answers another member's agent that asks for a lease. The answer must be sent at once.
+     * Handles a lease request from another member's agent. The response must be sent immediately.
      *
-     * @param isAtHost tests whether the asking agent is known to be at a given host
+     * @param isAtHost tests whether the requesting agent is known to be at a given host
      */
     public PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost, long nowNanos) {
         Observation server = lastObservation;
@@ -381,9 +398,10 @@ public final class AgentCore {
     }
 
     /**
-     * Makes a request to every peer for a lease, if the leader's lease is running out. Called with the heartbeat that is due.
+     * Creates a peer lease request if the lease from the leader is about to expire. Called with each periodic
+     * heartbeat.
      *
-     * @return the request, which must be sent to all {@link Goal#peers} at once; null if no peer need be asked
+     * @return the request, which must be sent to all {@link Goal#peers} immediately; null if none is needed
      */
     public @Nullable PeerLeaseRequest peerRequest(long nowNanos) {
         Goal currentGoal = goal;
@@ -397,7 +415,7 @@ public final class AgentCore {
         return requester.startRound(currentGoal, writable, fencing.fenceGraceNanos(), nowNanos);
     }
 
-    /** A peer has answered. */
+    /** Processes a peer's response to a lease request. */
     public void onPeerResponse(PeerLeaseResponse response) {
         Goal currentGoal = goal;
         long roundStartNanos = currentGoal == null ? Long.MIN_VALUE : requester.onResponse(response, currentGoal);
@@ -406,28 +424,33 @@ public final class AgentCore {
         }
     }
 
-    // The permission to write.
+    // The write lease.
 
-    /** True while writes may be opened under the epoch. Any thread. */
+    /** True while the lease allows enabling writes in the epoch. Thread-safe. */
     public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);
     }
 
-    /** How long {@link #hasLease} stays true for some epoch without a further answer, in ns; 0 if it isn't true now. Any thread. */
+    /**
+     * How long {@link #hasLease} remains true for some epoch without a renewal, in ns; 0 if there is no lease.
+     * Thread-safe.
+     */
     public long leaseRemainingNanos(long nowNanos) {
         return lease.remainingNanos(nowNanos);
     }
 
     /**
-     * How long the server may still be told to close before it must be killed, in ns; 0 if no time is left. No other member is promoted
-     * before this server's lease ends. If its commits wait for acknowledgements, no other member is promoted before those stop. Any
-     * thread.
+     * The time left to fence the server before it must be killed, in ns; 0 if none. No other member is promoted before
+     * this server's lease expires or, if its commits require acks, before the acks stop. Thread-safe.
      */
     public long graceNanos(long nowNanos) {
         return fencing.graceNanos(nowNanos);
     }
 
-    /** The end of the lease under which the server may be left open at a stop; {@link Long#MIN_VALUE} if there is none. */
+    /**
+     * The expiry of the lease under which the server may stay writable when the agent stops; {@link Long#MIN_VALUE} if
+     * there is none.
+     */
     public long leaseEndNanos() {
         return fencing.leaseEndNanos(goal);
     }
@@ -435,15 +458,16 @@ public final class AgentCore {
     // The commands.
 
     /**
-     * The step that the engine shall take now; null for none. A {@link Step.Fence} may come while another step runs; every other
-     * step comes only when none runs. Each step that is returned must be ended by {@link #onStepFinished}.
+     * Returns the step that the engine must run now; null for none. Only a {@link Step.Fence} may be returned while
+     * another step is running. The caller must call {@link #onStepFinished} for every returned step.
      *
-     * @param timestampMillis the wall clock, only to notice that the machine was suspended
+     * @param timestampMillis wall-clock time, used only to detect that the machine was suspended
      */
     public @Nullable Step nextStep(long nowNanos, long timestampMillis) {
         if (clock.update(nowNanos, timestampMillis)) {
             lease.reset();
-            // What was sent before is older than this clock says: an answer that lay waiting gives no permission.
+            // Requests sent before the suspend are older than the monotonic clock shows, so queued responses must not
+            // grant a lease.
             heartbeats.clearSent();
             requester.clearRounds();
         }
@@ -454,9 +478,9 @@ public final class AgentCore {
     }
 
     /**
-     * A step has ended. The engine should be looked at again right away, and a heartbeat sent.
+     * Records that a step has finished. The caller should probe the server and send a heartbeat immediately.
      *
-     * @param problem a sentence where it failed; null where it succeeded
+     * @param problem the error message; null on success
      */
     public void onStepFinished(Step step, @Nullable String problem, long nowNanos) {
         Observation server = lastObservation;
@@ -464,14 +488,14 @@ public final class AgentCore {
     }
 
     /**
-     * Records that a step has succeeded, and has probed the server after its work.
+     * Records a successful step that ended with its own probe of the server.
      *
-     * @param startNanos when the step began; the probe counts as later than any answer that came before then
+     * @param startNanos when the step started; the probe counts as later than any response received before then
      */
     public void onStepFinished(Step step, Observation after, long startNanos, long nowNanos) {
         onStepFinished(step, null, nowNanos);
         Observation before = lastObservation;
-        // The server may have been restarted, and looked at, since the step's work was done.
+        // The server may have been restarted and probed since the step completed its work.
         if (before != null && before.instance().equals(after.instance())) {
             probes.recordStepProbe(nowNanos);
             onObservation(after.withAge(0), startNanos, nowNanos);
@@ -479,10 +503,10 @@ public final class AgentCore {
     }
 
     /**
-     * The fence that is needed before the agent stops in good order. Nobody watches over the server until another agent starts.
+     * Returns the fence required before a graceful stop. The server is unsupervised until the next agent starts.
      *
-     * @return the fence that must be up before the stop; null if the server can be left as it is. That holds if it takes no writes.
-     *     It also holds if its lease outlasts a restart of its agent, and the masters had a lease's time to hear that it is open
+     * @return the fence to complete before stopping; null if the server is not writable, or if its lease outlasts an
+     *     agent restart and the masters have had one lease duration to learn that it is writable
      */
     public Step.@Nullable Fence fenceBeforeStop(long nowNanos) {
         Observation server = lastObservation;
@@ -491,19 +515,21 @@ public final class AgentCore {
                 : reconciler.fenceBeforeStop(server, probes.fullResponseNanos(), goal, nowNanos);
     }
 
-    /** The next time at which {@link #nextStep} may have a step although nothing has happened; {@link Long#MAX_VALUE} for never. */
+    /**
+     * The next time at which {@link #nextStep} may return a step without a new event; {@link Long#MAX_VALUE} for never.
+     */
     public long deadlineNanos(long nowNanos) {
         EnforcementState state = reconciler.state();
         long fenceNanos = state.writableEpoch() > 0 || state.enablingWrites() ? lease.fenceNanos() : Long.MAX_VALUE;
         long retryNanos = reconciler.retryNanos();
-        // What has passed was looked at when it came: whoever waited for it would wait no more.
+        // Past deadlines have already been handled; returning one would make the caller spin.
         long stepNanos = Math.min(
                 fenceNanos > nowNanos ? fenceNanos : Long.MAX_VALUE,
                 retryNanos > nowNanos ? retryNanos : Long.MAX_VALUE);
         return Math.min(stepNanos, grantor.endNanos(nowNanos));
     }
 
-    /** The sighting that is reported to the masters. */
+    /** Builds the member report for the masters. */
     public MemberReport report() {
         Observation server = lastObservation != null ? lastObservation : failedObservation;
         if (server == null) {
@@ -519,7 +545,7 @@ public final class AgentCore {
         Eligibility eligibility = server.eligibility().withRejectsReads(reconciler.rejectsReads(server));
         Goal currentGoal = goal;
         EnforcementState state = reconciler.state();
-        // Also before a look has told that it began: what it holds is worth nothing any more.
+        // A running rebuild invalidates the server's data even before a probe reports it.
         boolean rebuilding = server.rebuilding() || reconciler.isRebuilding(currentGoal);
         String detail =
                 server.state() == ServerState.DEAD && server.detail().isEmpty() ? exitEvidence : server.detail();

@@ -7,12 +7,16 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when the clients of a former primary are disconnected. A connection pool keeps a connection that answers pings, even if
- * every write on it fails. One disconnect is not enough, because a client with a cached write name reconnects to the same server. So
- * the disconnect is repeated while the member is fenced, and for the eviction period after it has become a replica. One thread.
+ * Decides when to disconnect the clients of a former primary. A connection pool keeps a connection that responds to
+ * pings, even if every write on it fails. One disconnect is not enough, because a client with a cached DNS record
+ * reconnects to the same server. The disconnect is therefore repeated while the member is fenced, and for the eviction
+ * period after it has become a replica. Not thread-safe.
  */
 final class ClientEviction {
-    /** The delay of the first disconnect. The switch needs the server and the agent first, and DNS names the new primary only later. */
+    /**
+     * Delays the first disconnect: the switch needs the server and the agent first, and DNS resolves to the new primary
+     * only later.
+     */
     private static final long FIRST_DELAY_NANOS = 200_000_000;
 
     private static final long INTERVAL_NANOS = 1_000_000_000;
@@ -23,13 +27,13 @@ final class ClientEviction {
     /** True until the first goal of a restarted agent, which does not know whether its server was the primary. */
     private boolean roleUnknown;
 
-    /** True if the server is the primary, or clients may still take it for the primary. */
+    /** True if the server is the primary, or clients may still treat it as the primary. */
     private boolean wasPrimary;
 
     private long nextNanos = UNSET;
     private long endNanos = UNSET;
 
-    /** True if the newest disconnect began after the end of the period. */
+    /** True if the latest disconnect started after the eviction period. */
     private boolean lastRound;
 
     private @Nullable Problem failure;
@@ -45,7 +49,7 @@ final class ClientEviction {
         this.roleUnknown = restarted;
     }
 
-    /** Takes the current goal. Called on every turn of the agent, whatever the server's state. */
+    /** Applies the current goal. Called on every iteration of the agent loop, regardless of the server's state. */
     void update(Observation server, Goal goal, long nowNanos) {
         TargetRole role = goal.role();
         if (periodNanos == 0 || role == TargetRole.OBSERVE) {
@@ -63,7 +67,7 @@ final class ClientEviction {
         if (wasPrimary && nextNanos == UNSET) {
             nextNanos = nowNanos + FIRST_DELAY_NANOS;
         }
-        // A fenced member cannot tell whether it has a successor yet.
+        // A fenced member does not know whether it has a successor yet.
         if (wasPrimary && role == TargetRole.REPLICA && endNanos == UNSET) {
             endNanos = nowNanos + periodNanos;
         }

@@ -1,8 +1,8 @@
 package org.haarbiter.agent.core;
 
 /**
- * The time of the core's last turn, by both clocks of this machine. The monotonic clock stands still while the machine is
- * suspended. One thread.
+ * The wall-clock and monotonic time of the core's last iteration. The monotonic clock does not advance while the
+ * machine is suspended. Not thread-safe.
  */
 final class ClockSample {
     private final long clockJumpMillis;
@@ -13,7 +13,7 @@ final class ClockSample {
         this.clockJumpMillis = timeouts.clockJumpMillis();
     }
 
-    /** Records a turn of the core; true if the machine was suspended since the last turn. */
+    /** Records an iteration; returns true if the machine was suspended since the previous one. */
     boolean update(long nowNanos, long nowMillis) {
         boolean first = nanos == Long.MIN_VALUE;
         long skewMillis = first ? 0 : nowMillis - timestampMillis - (nowNanos - nanos) / 1_000_000;
@@ -22,7 +22,7 @@ final class ClockSample {
         return skewMillis > clockJumpMillis;
     }
 
-    /** The monotonic time of the last turn; {@link Long#MIN_VALUE} before the first turn. */
+    /** The monotonic time of the last iteration; {@link Long#MIN_VALUE} before the first. */
     long nanos() {
         return nanos;
     }

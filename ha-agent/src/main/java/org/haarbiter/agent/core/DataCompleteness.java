@@ -7,8 +7,9 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks whether the server still holds all that it ever acknowledged, and has caught up with its primary. Some engines drop what
- * they had received and not yet applied, at a restart or when somebody stops their replication. One thread.
+ * Tracks whether the server still has all data it ever acknowledged, and whether it has caught up with its primary.
+ * Some engines discard received but unapplied transactions on a restart or when replication is stopped. Not
+ * thread-safe.
  */
 final class DataCompleteness {
     private final EngineCapabilities capabilities;
@@ -17,15 +18,18 @@ final class DataCompleteness {
     private boolean complete;
 
     /**
-     * True if a restart has lost something that the server had received, and the server has followed since. Its relay logs were begun
-     * anew, so whole relay logs at the next restart say nothing about that loss. Cleared once the server has caught up.
+     * True if a restart lost received data and the server has replicated since. That reset its relay logs, so intact
+     * relay logs at the next restart do not rule out the earlier loss. Cleared once the server has caught up.
      */
     private boolean lostAtEarlierRestart;
 
-    /** True if the server has found that its restart lost nothing that it had received, and it has only been a replica since. */
+    /** True if the server reported that its restart lost no received data, and it has only been a replica since. */
     private boolean relayLogIntact;
 
-    /** True if the server was given a role other than replica since the restart. Any earlier writes of its own aren't known to be there. */
+    /**
+     * True if the server has had a role other than replica since the restart. Its own earlier writes may then be
+     * missing.
+     */
     private boolean mayHaveWritten;
 
     private boolean sourceChecked;
@@ -36,44 +40,47 @@ final class DataCompleteness {
     private boolean goalSeen;
     private boolean observeGoalSeen;
 
-    /** The position that this process held when its history was last whole; empty while it is whole, or if it was never seen whole. */
+    /**
+     * This process's position when its data was last complete; empty while the data is complete, or if it never was.
+     */
     private String missingPosition = "";
 
-    /** True while the present process hasn't answered yet. */
+    /** True until the current process first responds. */
     private boolean awaitingFirstResponse = true;
 
     /**
-     * True if the server has applied what the primary held when the server began to follow. Before that the server follows, and its own
-     * clock shows no lag, but it may hold next to nothing.
+     * True if the server has applied the position that the primary had when replication started. Until then the server
+     * may report no lag although it has almost no data.
      */
     private boolean caughtUp;
 
-    /** The position that the server must have applied to count as caught up; empty while it isn't known. */
+    /** The position that the server must apply to count as caught up; empty while unknown. */
     private String catchUpTarget = "";
 
     /**
-     * Creates the history of a new agent.
+     * Creates the tracker of a new agent.
      *
-     * @param knownEpoch the newest epoch that an earlier agent accepted; 0 for none
-     * @param completeInstance the server process whose history was whole, as in {@link AgentCore}
+     * @param knownEpoch the latest epoch accepted by a previous agent; 0 for none
+     * @param completeInstance the server process whose data was complete, as in {@link AgentCore}
      */
     DataCompleteness(EngineCapabilities capabilities, long knownEpoch, String completeInstance) {
         this.capabilities = capabilities;
         this.completeInstance = completeInstance;
         this.neverAdopted = knownEpoch == 0;
         this.lostAtEarlierRestart = completeInstance.equals(AgentCore.LOST);
-        // Whether the server was restarted since an earlier agent looked isn't known yet.
+        // It is not yet known whether the server has restarted since the previous agent's last probe.
         this.complete = capabilities.historySurvivesRestart() || knownEpoch == 0;
     }
 
-    /** True if the server holds all that it ever acknowledged. */
+    /** True if the server has all data it ever acknowledged. */
     boolean isComplete() {
         return complete;
     }
 
     /**
-     * True if this server process has caught up with a primary, was promoted, or ran before its member was adopted. Until then a restart
-     * cannot be told from a restore. A stream makes good what a restore takes from a member that it feeds.
+     * True if this server process has caught up with a primary, was promoted, or was running before its member was
+     * adopted. Until then a restart is indistinguishable from a restore. Always true for a stream-fed member, because
+     * the stream replays what a restore removes.
      */
     boolean startConfirmed() {
         return startConfirmed || capabilities.positionKind().streamed();
@@ -83,14 +90,16 @@ final class DataCompleteness {
         return caughtUp;
     }
 
-    /** The state of the history that this member's next agent must know; empty if that agent may keep what it knows. */
+    /** The marker to persist for this member's next agent; empty to leave the stored marker unchanged. */
     String marker(@Nullable Observation server) {
         return lostAtEarlierRestart
                 ? AgentCore.LOST
                 : complete && startConfirmed() && !awaitingFirstResponse && server != null ? server.instance() : "";
     }
 
-    /** Checks that the server still holds what it held. Somebody, or a command, may stop it in a way that drops what wasn't applied yet. */
+    /**
+     * Detects lost data. An operator or a command may stop replication in a way that discards unapplied transactions.
+     */
     void detectLoss(Observation before, Observation current) {
         if (capabilities.historySurvivesRestart()
                 || capabilities.positionKind().resyncsAutomatically()
@@ -100,7 +109,7 @@ final class DataCompleteness {
             return;
         }
         if (!missingPosition.isEmpty() && covers(current.received(), missingPosition)) {
-            // The agent has taken it up again from the relay log.
+            // The agent has recovered the transactions from the relay log.
             complete = true;
             missingPosition = "";
         } else if (complete && !covers(current.received(), before.received())) {
@@ -109,7 +118,7 @@ final class DataCompleteness {
         }
     }
 
-    /** The server has another process. */
+    /** Records that the server process has changed. */
     void onRestart() {
         startConfirmed = false;
         caughtUp = false;
@@ -121,7 +130,7 @@ final class DataCompleteness {
         mayHaveWritten = false;
     }
 
-    /** Records that the server takes writes by order of the masters, who have made sure of what it holds. */
+    /** Records that the masters made the server writable, which implies that they verified its data. */
     void onWritesEnabled() {
         startConfirmed = true;
         complete = true;
@@ -133,16 +142,16 @@ final class DataCompleteness {
         observeGoalSeen = true;
     }
 
-    /** Records that the server begins to follow, which begins its relay logs anew. */
+    /** Records that replication is being started, which resets the relay logs. */
     void onFollow() {
         lostAtEarlierRestart |= !complete && !capabilities.historySurvivesRestart();
     }
 
-    /** Takes the result of a probe of a server that answers. */
+    /** Processes a probe of a responsive server. */
     void onObservation(@Nullable Observation before, Observation current, @Nullable Goal goal) {
         if (awaitingFirstResponse && current.fullResponse()) {
             awaitingFirstResponse = false;
-            // Who took writes has them in a log of its own, which stays.
+            // A former primary has its writes in its own log, which survives a restart.
             complete &= !current.dropsUnappliedOnRestart()
                     || current.source() == null
                     || current.instance().equals(completeInstance)
@@ -150,15 +159,15 @@ final class DataCompleteness {
         }
         if (!sourceChecked && current.fullResponse()) {
             sourceChecked = true;
-            // Of a group that was never adopted nobody knows what a replica that doesn't receive has dropped; one that
-            // never held anything has dropped nothing.
+            // In a group that was never adopted, it is unknown what a replica with a stopped receiver has discarded. An
+            // empty replica has discarded nothing.
             boolean idleReplica = current.source() != null
                     && !current.receiving()
                     && !current.received().isEmpty();
             complete &= capabilities.historySurvivesRestart() || !idleReplica;
             complete |= current.instance().equals(completeInstance);
             startConfirmed |= current.instance().equals(completeInstance);
-            // Whoever was at work before this agent goes on serving readers.
+            // A replica that was already replicating when this agent started keeps serving reads.
             caughtUp = before == null
                     && current.receiving()
                     && !current.eligibility().empty();
@@ -178,13 +187,14 @@ final class DataCompleteness {
     }
 
     private void confirmStart(Observation current, Goal goal) {
-        // The masters give the primary's goal only to the process that they promoted.
+        // The masters send the primary goal only to the process that they promoted.
         boolean stillPrimary = !goalSeen && goal.role() == TargetRole.PRIMARY && current.writable();
         boolean notAdopted = neverAdopted && (goal.role() == TargetRole.OBSERVE || (!goalSeen && observeGoalSeen));
         if (stillPrimary || notAdopted) {
             startConfirmed = true;
         } else if (neverAdopted && !goalSeen && !startConfirmed) {
-            // The masters know this member, so its state directory was lost, and with it what a restart has dropped.
+            // The masters know this member, so its state directory was lost, including any record of data lost in a
+            // restart.
             complete &= capabilities.historySurvivesRestart()
                     && (!current.dropsUnappliedOnRestart() || current.source() == null);
         }
@@ -207,7 +217,9 @@ final class DataCompleteness {
         caughtUp = covers(current.applied(), catchUpTarget);
     }
 
-    /** Notices whether a restarted replica has found all that it had received. It then still holds everything that it ever acknowledged. */
+    /**
+     * Detects whether a restarted replica has recovered all data it had received, and thus all it ever acknowledged.
+     */
     private void updateRelayLogIntact(Observation current, Goal goal) {
         if (capabilities.historySurvivesRestart() || capabilities.positionKind().resyncsAutomatically()) {
             return;

@@ -3,18 +3,20 @@ package org.haarbiter.agent.core;
 import org.haarbiter.agent.engine.Observation;
 
 /**
- * The effects of this agent's steps on its server, as far as they are known to hold. Each epoch is that of the goal which asked for
- * the effect; 0 if the server isn't in that state. Immutable: whoever changes one part says what becomes of the others.
+ * The effects of this agent's steps that are known to still hold on the server. Each epoch is that of the goal which
+ * requested the effect; 0 if the server is not in that state. Immutable, so that every transition specifies all
+ * components.
  *
- * @param sealedEpoch the epoch at which the server was sealed: it receives nothing more
- * @param fencedEpoch the epoch at which the server was fenced: no client can write
- * @param writableEpoch the epoch at which the server was opened: clients may write
- * @param writableSinceNanos when this agent last found the server open, or opened it; a probe that began before doesn't show that
- * @param promotionFinishedEpoch the epoch at which the server's promotion was completed: {@link Step.FinishPromotion}
- * @param leftWritable true if an earlier agent left the server open, and no probe has told yet whether it still is. A hung server may
- *     resume and write
- * @param enablingWrites true if an order to open writes was given, and neither that order nor a fence has succeeded since. A hung server
- *     may carry the order out when it resumes
+ * @param sealedEpoch the epoch in which the server was sealed: it receives nothing more
+ * @param fencedEpoch the epoch in which the server was fenced: no client can write
+ * @param writableEpoch the epoch in which writes were enabled
+ * @param writableSinceNanos when this agent last enabled writes or found them enabled; earlier probes do not reflect
+ *     that
+ * @param promotionFinishedEpoch the epoch in which {@link Step.FinishPromotion} completed
+ * @param leftWritable true if a previous agent left the server writable and no probe has shown its state since. A hung
+ *     server may resume and write
+ * @param enablingWrites true if a command to enable writes was issued, and neither it nor a fence has succeeded since.
+ *     A hung server may execute the command when it resumes
  */
 record EnforcementState(
         long sealedEpoch,
@@ -25,17 +27,17 @@ record EnforcementState(
         boolean leftWritable,
         boolean enablingWrites) {
 
-    /** The hold of a new agent, which has done nothing yet. */
+    /** The state of a new agent. */
     static EnforcementState initial(boolean leftWritable) {
         return new EnforcementState(0, 0, 0, Long.MIN_VALUE, 0, leftWritable, false);
     }
 
-    /** True if writes are open, or are being opened, or were open when the server was last able to say. */
+    /** True if writes are enabled, are being enabled, or were enabled when the server last responded. */
     boolean mayWrite(Observation server) {
         return server.writable() || writableEpoch > 0 || leftWritable || enablingWrites;
     }
 
-    /** The hold after a probe, without the effects that somebody else has undone. */
+    /** The state after a probe, without the effects that were reverted externally. */
     EnforcementState afterProbe(Observation server, long startNanos) {
         return new EnforcementState(
                 server.receiving() ? 0 : sealedEpoch,
@@ -47,7 +49,7 @@ record EnforcementState(
                 enablingWrites);
     }
 
-    /** The hold after a probe that began after the step had ended. Such a probe tells whether the step did what it should. */
+    /** The state after a probe that started after the step finished, and so shows whether the step took effect. */
     EnforcementState afterConfirmation(Step step, Observation server) {
         boolean sealed = step instanceof Step.Seal && !server.receiving();
         boolean fenced = (step instanceof Step.Fence || step instanceof Step.Drain) && !server.writable();
@@ -61,7 +63,7 @@ record EnforcementState(
                 enablingWrites);
     }
 
-    /** The hold at the start of a step, without the earlier effects that the step takes back. */
+    /** The state at the start of a step, without the earlier effects that the step reverts. */
     EnforcementState beforeStep(Step step) {
         boolean promoting = step instanceof Step.Promote;
         return promoting || step instanceof Step.Follow
@@ -76,21 +78,21 @@ record EnforcementState(
                 : this;
     }
 
-    /** The hold after the server was opened: clients may write now. */
+    /** The state after writes were enabled. */
     EnforcementState afterWritesEnabled(long epoch, long nowNanos) {
         return new EnforcementState(0, 0, epoch, nowNanos, promotionFinishedEpoch, leftWritable, false);
     }
 
-    /** The hold after an order to close the server has succeeded. A probe must still tell whether the server is closed. */
+    /** The state after a command to disable writes succeeded. A probe must still confirm that the server is fenced. */
     EnforcementState afterWritesDisabled() {
         return new EnforcementState(
                 sealedEpoch, fencedEpoch, 0, writableSinceNanos, promotionFinishedEpoch, leftWritable, enablingWrites);
     }
 
     /**
-     * The hold after a fence has succeeded.
+     * The state after a successful fence.
      *
-     * @param promotionPending true if an order to open the server was given before, and is still under way
+     * @param promotionPending true if an earlier command to enable writes is still running
      */
     EnforcementState afterFence(boolean promotionPending) {
         return new EnforcementState(
@@ -102,12 +104,15 @@ record EnforcementState(
                 sealedEpoch, fencedEpoch, writableEpoch, writableSinceNanos, epoch, leftWritable, enablingWrites);
     }
 
-    /** The hold after the process has ended, and so can't write. */
+    /** The state after the process has exited and so cannot write. */
     EnforcementState afterExit() {
         return afterFence(false);
     }
 
-    /** The hold for a new process, or for a cluster that another agent spoke for. Neither knows of anything that was done before. */
+    /**
+     * The state for a new process, or for an Elasticsearch cluster taken over from another agent. Earlier steps no
+     * longer apply.
+     */
     EnforcementState reset() {
         return new EnforcementState(0, 0, writableEpoch, writableSinceNanos, 0, leftWritable, enablingWrites);
     }

@@ -9,11 +9,11 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when the server must be fenced, and by when it must be closed or else be killed. One thread, except for
- * {@link #graceNanos}.
+ * Decides when the server must be fenced, and the deadline after which it is killed instead. Not thread-safe, except
+ * for {@link #graceNanos}.
  */
 final class FencingPolicy {
-    /** The time that a new server process gets for its first answer. A cold server on a crowded host has needed seconds. */
+    /** The timeout for a new server process's first response. A cold server on an overloaded host has taken seconds. */
     private static final long FIRST_RESPONSE_NANOS = 10_000_000_000L;
 
     private final AgentTimeouts timeouts;
@@ -22,22 +22,26 @@ final class FencingPolicy {
     private final long knownEpoch;
 
     /**
-     * True if an earlier agent accepted a goal: it left an epoch on disk, or a lease before it had written down of which epoch that was.
+     * True if a previous agent accepted a goal: it left an epoch on disk, or a lease whose epoch it had not yet
+     * persisted.
      */
     private boolean previouslyAdopted;
 
     private final long confirmDeadlineNanos;
     private final boolean leaseHandedOver;
 
-    /** When the lease of an earlier agent that crashed needs a fence at the latest; {@link Long#MAX_VALUE} if that is not known. */
+    /** The latest time to fence under the lease of a crashed previous agent; {@link Long#MAX_VALUE} if unknown. */
     private long crashedLeaseEndNanos = Long.MAX_VALUE;
 
-    /** How long closing may take after the lease ends, since no client hears of the server's writes; 0 if commits don't wait. */
+    /**
+     * How long fencing may take after lease expiry, since no write is acknowledged to a client; 0 if commits require no
+     * acks.
+     */
     private long fenceGraceNanos;
 
     /**
-     * The deadline for the first answer of a process whose start this agent has seen. {@link Long#MIN_VALUE} if the process has
-     * answered, or is older.
+     * The deadline for the first response of a process whose start this agent observed. {@link Long#MIN_VALUE} if the
+     * process has responded or started earlier.
      */
     private long responseDeadlineNanos = Long.MIN_VALUE;
 
@@ -46,7 +50,7 @@ final class FencingPolicy {
     /**
      * Creates the fencing state of a new agent; see {@link AgentCore}.
      *
-     * @param leaseEndNanos the end of an earlier agent's lease; {@link Long#MIN_VALUE} if it isn't known
+     * @param leaseEndNanos the expiry of the previous agent's lease; {@link Long#MIN_VALUE} if unknown
      */
     FencingPolicy(
             AgentTimeouts timeouts,
@@ -59,7 +63,7 @@ final class FencingPolicy {
         this.capabilities = capabilities;
         this.lease = lease;
         this.knownEpoch = knownEpoch;
-        // Counted from this agent's start it would outlast a lease that was given to the one before.
+        // A timeout counted from this agent's start would outlast a lease handed over by the previous agent.
         this.confirmDeadlineNanos = leaseEndNanos == Long.MIN_VALUE
                 ? nowNanos + AgentTimeouts.nanos(timeouts.confirmTimeoutMillis())
                 : leaseEndNanos - AgentTimeouts.nanos(timeouts.leaseSlackMillis());
@@ -67,7 +71,7 @@ final class FencingPolicy {
         this.previouslyAdopted = knownEpoch > 0 || leaseEndNanos != Long.MIN_VALUE;
     }
 
-    /** Notes that an earlier agent accepted a goal, although the state directory does not show it. */
+    /** Records that a previous agent accepted a goal, although the state directory does not show it. */
     void markPreviouslyAdopted() {
         previouslyAdopted = true;
     }
@@ -79,15 +83,15 @@ final class FencingPolicy {
         }
     }
 
-    /** True if the server takes commands. An open connection still works while the server refuses new connections. */
+    /** True if the server accepts commands. An existing connection still works while the server rejects new ones. */
     static boolean acceptsCommands(Observation server) {
         return server.state() == ServerState.RUNNING || server.state() == ServerState.REJECTING;
     }
 
     /**
-     * Takes the result of a probe.
+     * Processes the result of a probe.
      *
-     * @param restarted true if the previous probe saw another process
+     * @param restarted true if the previous probe saw a different process
      */
     void onObservation(Observation server, boolean restarted, long startNanos) {
         if (acceptsCommands(server)) {
@@ -97,7 +101,7 @@ final class FencingPolicy {
         }
     }
 
-    /** Takes a goal in which the masters want this server as the primary. */
+    /** Processes a goal that makes this server the primary. */
     void onPrimaryGoal(Goal goal) {
         boolean commitsWait =
                 goal.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
@@ -109,10 +113,10 @@ final class FencingPolicy {
     }
 
     /**
-     * The fence that is due; null for none.
+     * Returns the fence that is due; null for none.
      *
-     * @param goal the goal; null before a leader has answered
-     * @param runningStep the step that is under way
+     * @param goal the goal; null until a leader has responded
+     * @param runningStep the step in progress
      */
     Step.@Nullable Fence dueFence(
             Observation server,
@@ -125,14 +129,16 @@ final class FencingPolicy {
                 : fenceForGoal(server, goal, state, runningStep, nowNanos);
     }
 
-    /** The fence for a restarted agent's open server that no leader has confirmed in time; null if none is due. */
+    /**
+     * The fence for a writable server that no leader has confirmed in time after an agent restart; null if none is due.
+     */
     private Step.@Nullable Fence fenceIfUnconfirmed(Observation server, EnforcementState state, long nowNanos) {
-        // A server whose commits wait for replicas acknowledges nothing once those are sealed, so its leader gets the
-        // full time.
+        // A server that requires acks acknowledges no commit once its replicas are sealed, so the leader gets the full
+        // timeout.
         boolean commitsWait =
                 server.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
         boolean timedOut = nowNanos >= confirmDeadlineNanos || (!commitsWait && nowNanos >= crashedLeaseEndNanos);
-        // One that hangs may go on and write.
+        // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
         return previouslyAdopted && writable && timedOut
                 ? new Step.Fence(
@@ -156,7 +162,7 @@ final class FencingPolicy {
                 writable && !lease.allows(goal.epoch(), nowNanos)
                         ? new Step.Fence(goal.epoch(), "the permission to write has run out")
                         : null;
-            // Nobody can write while its data is replaced, and a fence on top of another would only disturb.
+            // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
                 unfenced && !(runningStep instanceof Step.Rebuild && !server.writable())
                         ? new Step.Fence(goal.epoch(), goal.reason())
@@ -170,8 +176,8 @@ final class FencingPolicy {
                 writable && expired
                         ? new Step.Fence(goal.epoch(), "the permission to write has run out, and it wasn't killed")
                         : null;
-            // Under no epoch: it is fenced then, but not drained, since its commits may still wait, and what they
-            // wrote may be with a replica already.
+            // Epoch 0, because the server is then fenced but not drained: commits may still be waiting, and a replica
+            // may already have their writes.
             case DRAINED ->
                 writable && expired
                         ? new Step.Fence(0, "the permission to write has run out while it is drained")
@@ -181,9 +187,11 @@ final class FencingPolicy {
     }
 
     /**
-     * The fence that is needed before the agent stops; null for none. Nobody watches over the server until the next agent starts.
+     * Returns the fence required before the agent stops; null for none. The server is unsupervised until the next agent
+     * starts.
      *
-     * @param promotedNanos when this agent opened writes, not when it found them open; {@link Long#MIN_VALUE} for never
+     * @param promotedNanos when this agent enabled writes (not when it found them enabled); {@link Long#MIN_VALUE} for
+     *     never
      */
     Step.@Nullable Fence fenceBeforeStop(
             Observation server,
@@ -215,7 +223,10 @@ final class FencingPolicy {
         return fenceForGoal(server, goal, state, runningStep, nowNanos);
     }
 
-    /** The end of the lease under which the server may be left open at a stop; {@link Long#MIN_VALUE} if there is none. */
+    /**
+     * The expiry of the lease under which the server may stay writable when the agent stops; {@link Long#MIN_VALUE} if
+     * there is none.
+     */
     long leaseEndNanos(@Nullable Goal goal) {
         if (goal != null) {
             return lease.endNanos();
@@ -226,9 +237,9 @@ final class FencingPolicy {
     }
 
     /**
-     * Sets the deadline of a fence that is due or under way.
+     * Sets the deadline of a fence that is due or in progress.
      *
-     * @param requiredAcks the number of acknowledgements that the server's commits wait for
+     * @param requiredAcks the number of acks that the server's commits wait for
      */
     void updateDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {
         fenceDeadlineNanos = computeDeadline(server, goal, state, requiredAcks);
@@ -236,13 +247,13 @@ final class FencingPolicy {
 
     private long computeDeadline(Observation server, @Nullable Goal goal, EnforcementState state, int requiredAcks) {
         if (goal == null) {
-            // What was left to the agent before is what this one gives it.
+            // The server gets only the time that the previous agent had left.
             return confirmDeadlineNanos
                     + AgentTimeouts.nanos(timeouts.leaseSlackMillis() - timeouts.killMarginMillis());
         }
         long leaseEnd = lease.newestEndNanos();
         if (leaseEnd == Long.MIN_VALUE) {
-            // Servers start closed, and nobody has opened this one.
+            // Servers start read-only, and no agent has enabled writes on this one.
             return state.mayWrite(server) ? Long.MIN_VALUE : responseDeadlineNanos;
         }
         if (goal.role() != TargetRole.PRIMARY && server.state() == ServerState.HUNG) {
@@ -254,15 +265,15 @@ final class FencingPolicy {
     }
 
     /**
-     * True if no client hears of a write that no replica has. A server that is being opened is told to wait for replicas before it
-     * opens.
+     * True if no write is acknowledged to a client before a replica has it. A promotion sets the required acks before
+     * it enables writes.
      */
     private boolean commitsWaitForAcks(Observation server, EnforcementState state, int requiredAcks) {
         boolean writable = server.writable() || state.writableEpoch() > 0;
         return fenceGraceNanos > 0 && (!writable || requiredAcks > 0);
     }
 
-    /** As {@link AgentCore#graceNanos} says. Any thread. */
+    /** See {@link AgentCore#graceNanos}. Thread-safe. */
     long graceNanos(long nowNanos) {
         long deadline = fenceDeadlineNanos;
         return deadline == Long.MIN_VALUE ? 0 : Math.max(0, deadline - nowNanos);

@@ -5,9 +5,9 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.jspecify.annotations.Nullable;
 
-/** Tracks which heartbeats went out, and which of the answers count. One thread. */
+/** Tracks sent heartbeats and decides which responses to accept. Not thread-safe. */
 final class HeartbeatTracker {
-    /** The number of heartbeats that are remembered for late answers: more than a lease's worth at any profile. */
+    /** The number of heartbeats retained for late responses; covers more than one lease duration in every profile. */
     private static final int MAX_TRACKED = 256;
 
     private record TimedSequence(long sequence, long nanos) {}
@@ -15,7 +15,7 @@ final class HeartbeatTracker {
     private final long session;
     private final ArrayDeque<TimedSequence> sent = new ArrayDeque<>();
 
-    /** The answers of the accepted term, each with the time by which it had come. */
+    /** The responses of the accepted term, with their arrival times. */
     private final ArrayDeque<TimedSequence> responses = new ArrayDeque<>();
 
     private long sequence;
@@ -23,12 +23,14 @@ final class HeartbeatTracker {
     private long term;
     private long probedAfterSequence;
 
-    /** The first heartbeat that reported the present process, or its death. Older heartbeats were about something else. */
+    /**
+     * The first heartbeat that reported the current process or its exit. Older heartbeats describe an obsolete state.
+     */
     private long processSequence;
 
     private final long leaseNanos;
 
-    /** When the newest answer was accepted. */
+    /** When the latest response was accepted. */
     private long acceptedNanos;
 
     HeartbeatTracker(long session, long leaseNanos) {
@@ -43,7 +45,7 @@ final class HeartbeatTracker {
         }
     }
 
-    /** The next heartbeat goes out now. */
+    /** Records that the next heartbeat is being sent, and returns its sequence. */
     long recordSent(long nowNanos) {
         sequence++;
         add(sent, new TimedSequence(sequence, nowNanos));
@@ -54,7 +56,7 @@ final class HeartbeatTracker {
         return sequence;
     }
 
-    /** When a heartbeat went out; {@link Long#MIN_VALUE} where that isn't known any more. */
+    /** When a heartbeat was sent; {@link Long#MIN_VALUE} if it is no longer tracked. */
     long sentNanos(long heartbeat) {
         for (TimedSequence entry : sent) {
             if (entry.sequence() == heartbeat) {
@@ -64,12 +66,12 @@ final class HeartbeatTracker {
         return Long.MIN_VALUE;
     }
 
-    /** Forgets the heartbeats sent so far, so that their answers give no lease. */
+    /** Discards the heartbeats sent so far, so that their responses grant no lease. */
     void clearSent() {
         sent.clear();
     }
 
-    /** Whether an answer is newer than what was accepted before, and meant for this session and this process. */
+    /** True if the response is newer than the last accepted one and applies to this session and process. */
     boolean isAcceptable(HeartbeatResponse response, @Nullable Goal currentGoal) {
         Goal goal = response.goal();
         return response.session() == session
@@ -81,17 +83,18 @@ final class HeartbeatTracker {
     }
 
     /**
-     * True if the answered heartbeat was sent after a whole lease without any answer. A quorum has confirmed the sender since then, so it
-     * is no deposed leader: its term is lower because the masters were restored. The wait keeps two live arbiter clusters from alternating.
+     * True if the heartbeat was sent after a full lease duration without any response. A quorum has confirmed the
+     * responder since then, so it is not a deposed leader: its term is lower because the masters were restored. The
+     * wait prevents alternating between two live arbiter clusters.
      */
     private boolean isFromRestoredMasters(HeartbeatResponse response) {
         return sentNanos(response.sequence()) >= acceptedNanos + leaseNanos;
     }
 
     /**
-     * Records an accepted answer.
+     * Records an accepted response.
      *
-     * @param nowNanos the present time; a probe that begins from now on shows what the server did after this answer
+     * @param nowNanos the current time; probes that start from now on reflect the server's state after this response
      */
     void recordResponse(HeartbeatResponse response, long nowNanos) {
         if (response.goal().term() != term) {
@@ -104,7 +107,7 @@ final class HeartbeatTracker {
         add(responses, new TimedSequence(respondedSequence, nowNanos));
     }
 
-    /** Records the start time of a probe that has seen the server at work. */
+    /** Records the start time of a probe that received a full response. */
     void recordProbe(long probeStartNanos) {
         TimedSequence response = responses.peek();
         while (response != null && response.nanos() <= probeStartNanos) {
@@ -114,7 +117,7 @@ final class HeartbeatTracker {
         }
     }
 
-    /** The newest answer that had come before the newest look began. */
+    /** The sequence of the latest response received before the latest probe started. */
     long probedAfterSequence() {
         return probedAfterSequence;
     }
@@ -124,20 +127,20 @@ final class HeartbeatTracker {
         return term;
     }
 
-    /** The server has another process, or its process has ended. */
+    /** Records that the server process was replaced or has exited. */
     void onProcessChanged() {
         processSequence = sequence + 1;
     }
 
     /**
-     * True if the accepted goal was meant for the present process. A replica may have stopped counting when its previous process ended.
-     * If it followed and acknowledged again, no leader would ask it for its position.
+     * True if the accepted goal applies to the current process. A replica may have been marked out of sync when its
+     * previous process exited. If it resumed replicating and acknowledging, no leader would query its position.
      */
     boolean isGoalForCurrentProcess() {
         return respondedSequence >= processSequence;
     }
 
-    /** True if a leader has answered this heartbeat or a later one. */
+    /** True if a leader has responded to this heartbeat or a later one. */
     boolean hasResponse(long heartbeat) {
         return respondedSequence >= heartbeat;
     }

@@ -4,14 +4,14 @@ import java.util.Objects;
 import org.haarbiter.common.model.MemberReport;
 import org.jspecify.annotations.Nullable;
 
-/** The sighting that the masters were told last, kept so that news needn't wait for the next heartbeat that is due. One thread. */
+/** The last report sent to the masters. A change from it triggers an immediate heartbeat. Not thread-safe. */
 final class LastReport {
-    /** The least advance in the time of a stream that counts as news. A smaller advance may come from the rounding of times. */
+    /** The minimum advance in stream time that counts as a change. A smaller one may be a rounding error. */
     private static final long MIN_STREAM_ADVANCE_NANOS = 5_000_000;
 
     private @Nullable MemberReport last;
 
-    /** The start of the probe that the last sighting is from. */
+    /** The start time of the probe behind the last report. */
     private long lastProbeNanos;
 
     void update(MemberReport report, long probeStartNanos) {
@@ -20,10 +20,10 @@ final class LastReport {
     }
 
     /**
-     * True if something that a leader may be waiting for has changed since the last sighting.
+     * True if state that a leader may be waiting for has changed since the last report.
      *
-     * @param positionAwaited true if a switch waits for the server's position, or for what the server hears of its stream
-     * @param probeStartNanos the start of the probe that {@code current} is from
+     * @param positionAwaited true if a switch is waiting for the server's position or stream progress
+     * @param probeStartNanos the start time of the probe behind {@code current}
      */
     boolean isOutdated(MemberReport current, boolean positionAwaited, long probeStartNanos) {
         MemberReport before = last;
@@ -50,7 +50,7 @@ final class LastReport {
                 || !Objects.equals(before.node(), current.node());
     }
 
-    /** True if the server has heard of its stream's end at a later time than the masters know. */
+    /** True if the server has seen the end of its stream more recently than was last reported. */
     private boolean hasStreamAdvanced(MemberReport before, MemberReport current, long probeStartNanos) {
         return current.positionKind().streamed()
                 && current.sourceLastSeenMillis() >= 0

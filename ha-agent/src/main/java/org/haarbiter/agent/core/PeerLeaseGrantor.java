@@ -11,8 +11,8 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leases that this agent grants its group's primary while no master answers the primary. Each lease is a promise. The masters
- * are told that a promise is running, and wait for its end before they are sure that the primary writes no more.
+ * Grants peer leases to the group's primary while no master responds to it. An active grant is reported to the masters,
+ * which wait for it to expire before they consider the primary fenced.
  */
 final class PeerLeaseGrantor {
     private final MemberIdentity identity;
@@ -21,14 +21,14 @@ final class PeerLeaseGrantor {
     private final long startNanos;
     private long persistedEpoch;
     private long grantEndNanos = Long.MIN_VALUE;
-    /** The time of the last granted request from a primary that takes writes. */
+    /** The time of the last granted request from a writable primary. */
     private long requestedNanos = Long.MIN_VALUE;
 
     /**
-     * Creates the promises of a new agent.
+     * Creates the grantor of a new agent.
      *
-     * @param maxLeaseMillis the longest lease that a primary asks for, in ms
-     * @param knownEpoch the newest epoch on disk; 0 if this agent never belonged to a group
+     * @param maxLeaseMillis the longest lease that a primary may request, in ms
+     * @param knownEpoch the latest persisted epoch; 0 if this agent never belonged to a group
      */
     PeerLeaseGrantor(
             MemberIdentity identity, AgentTimeouts timeouts, long maxLeaseMillis, long knownEpoch, long nowNanos) {
@@ -38,19 +38,22 @@ final class PeerLeaseGrantor {
         this.startNanos = nowNanos;
         this.persistedEpoch = knownEpoch;
         if (knownEpoch > 0) {
-            // What an earlier process of this agent promised isn't known.
+            // The previous agent's grants are unknown, so assume the longest.
             grant(maxLeaseMillis, nowNanos);
         }
     }
 
-    /** Records that the masters know this member already. If the state directory was lost, an earlier agent's promise may still run. */
+    /**
+     * Records that the masters already know this member. If the state directory was lost, a previous agent's grant may
+     * still be active.
+     */
     void assumeEarlierGrant() {
         if (persistedEpoch == 0 && identity.agent() != null) {
             grant(maxLeaseMillis, startNanos);
         }
     }
 
-    /** Records that this agent takes over from another agent of this member, whose promises aren't known. */
+    /** Records that this agent takes over from another agent of this member, whose grants are unknown. */
     void onTakeover(long nowNanos) {
         if (persistedEpoch > 0) {
             grant(maxLeaseMillis, nowNanos);
@@ -74,12 +77,12 @@ final class PeerLeaseGrantor {
         return grantEndNanos != Long.MIN_VALUE && nowNanos < grantEndNanos;
     }
 
-    /** The end of the newest promise; {@link Long#MAX_VALUE} if no promise is running. */
+    /** The expiry of the latest grant; {@link Long#MAX_VALUE} if none is active. */
     long endNanos(long nowNanos) {
         return hasActiveGrant(nowNanos) ? grantEndNanos : Long.MAX_VALUE;
     }
 
-    /** The report to the masters about the group's agents. */
+    /** The peer lease status to report to the masters. */
     PeerLeaseStatus peerLeaseStatus(@Nullable Goal goal, EpochStamp stamp, long nowNanos) {
         return new PeerLeaseStatus(
                 identity.agent(),
@@ -91,9 +94,9 @@ final class PeerLeaseGrantor {
     }
 
     /**
-     * Grants or refuses a peer's request for a lease.
+     * Grants or denies a peer's lease request.
      *
-     * @param isAtHost tests whether the asking agent is known to be at a given host
+     * @param isAtHost tests whether the requesting agent is known to be at a given host
      */
     PeerLeaseResponse respond(
             PeerLeaseRequest request, Predicate<String> isAtHost, @Nullable Goal goal, long nowNanos) {

@@ -14,11 +14,11 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the peers for a lease when a primary's agent hears no leader. It asks in rounds, since the lease counts from a moment at
- * which the last peer had not been asked yet. One thread.
+ * Requests a lease from the peers when the primary's agent gets no response from a leader. Requests are sent in rounds,
+ * because the lease must count from a time before any peer received the request. Not thread-safe.
  */
 final class PeerLeaseRequester {
-    /** The number of rounds that are remembered for late answers. */
+    /** The number of rounds retained for late responses. */
     private static final int MAX_ROUNDS = 64;
 
     private record Round(long number, long sentNanos, TreeSet<String> grantors) {}
@@ -30,10 +30,10 @@ final class PeerLeaseRequester {
     private final ArrayDeque<Round> rounds = new ArrayDeque<>();
     private long lastRound;
 
-    /** The newest epoch that a peer said it knows. */
+    /** The highest epoch reported by a peer. */
     private long newestEpoch;
 
-    /** The reasons why peers refuse this primary a lease, by peer name. */
+    /** The reason for each lease denial, by peer name. */
     private final TreeMap<String, String> rejections = new TreeMap<>();
 
     PeerLeaseRequester(MemberIdentity identity, long session, HeartbeatTracker heartbeats, WriteLease lease) {
@@ -43,7 +43,10 @@ final class PeerLeaseRequester {
         this.lease = lease;
     }
 
-    /** True if peers may stand in for a leader. They may for the process that the goal was meant for, while no peer knows a newer epoch. */
+    /**
+     * True if peers may grant the lease instead of a leader: the goal applies to the current process, and no peer knows
+     * a newer epoch.
+     */
     private boolean canUsePeers(Goal goal) {
         return goal.role() == TargetRole.PRIMARY
                 && goal.peers().leaseEnabled()
@@ -53,11 +56,12 @@ final class PeerLeaseRequester {
     }
 
     /**
-     * Begins a round.
+     * Starts a round.
      *
-     * @param writable true if the server takes writes
-     * @param fenceGraceNanos how much longer than the lease the server may be open
-     * @return the request, which must be sent to all peers at once; null while the lease is fresh, or if the peers may not stand in
+     * @param writable true if the server is writable
+     * @param fenceGraceNanos how long the server may stay writable after the lease expires
+     * @return the request, which must be sent to all peers immediately; null while the lease is fresh, or if peer
+     *     leases cannot be used
      */
     @Nullable
     PeerLeaseRequest startRound(Goal goal, boolean writable, long fenceGraceNanos, long nowNanos) {
@@ -76,14 +80,14 @@ final class PeerLeaseRequester {
                 lastRound,
                 goal.epoch(),
                 writable,
-                // They are to answer for all the time in which it may still be open.
+                // The grant must cover the entire time during which the server may be writable.
                 goal.leaseMillis() + fenceGraceNanos / 1_000_000);
     }
 
     /**
-     * Takes a peer's answer. If all peers have now granted its round, returns when that round began; otherwise {@link Long#MIN_VALUE}.
-     * An answer is ignored if it wasn't asked for, or was asked for before a leader answered. Otherwise a peer could fence this primary
-     * at will.
+     * Processes a peer's response. Returns the round's start time if all peers have now granted it, otherwise
+     * {@link Long#MIN_VALUE}. Ignores a response that is unsolicited or whose request predates a leader's response;
+     * otherwise a peer could fence this primary at will.
      */
     long onResponse(PeerLeaseResponse response, Goal goal) {
         Round round = response.session() == session ? findRound(response.round()) : null;
@@ -116,12 +120,12 @@ final class PeerLeaseRequester {
         return null;
     }
 
-    /** Forgets the rounds so far, so that their answers no longer count. */
+    /** Discards all rounds, so that late responses to them are ignored. */
     void clearRounds() {
         rounds.clear();
     }
 
-    /** Forgets the rounds and the peers' answers, since a leader has answered, and it knows better than any peer. */
+    /** Discards all rounds and peer responses, because a leader's response overrides them. */
     void onLeaderResponse() {
         rounds.clear();
         rejections.clear();

@@ -4,33 +4,36 @@ import org.haarbiter.agent.engine.Observation;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Knows how old the agent's knowledge of its server is. A probe without an answer repeats an older answer, and a slow server answers
- * the question of an earlier probe. Neither shows what a step has done meanwhile. One thread.
+ * Tracks the age of the agent's information about its server. A probe without a response repeats an older response, and
+ * a slow server responds to an earlier probe's request. Neither reflects the steps that ran since. Not thread-safe.
  */
 final class ProbeFreshness {
     private long probeStartNanos = Long.MIN_VALUE;
     private long respondedNanos = Long.MIN_VALUE;
     private long fullResponseNanos = Long.MIN_VALUE;
 
-    /** The end of the newest step that probed the server itself. A question that was sent earlier counts as older, however late its answer is. */
+    /**
+     * The end time of the latest step that ran its own probe. A request sent before then counts as older, however late
+     * its response.
+     */
     private long stepProbeNanos = Long.MIN_VALUE;
 
-    /** When the server was asked for this observation; the start of the probe if no answer came. */
+    /** When this observation was requested from the server; the probe's start time if there was no response. */
     static long requestedNanos(Observation observation, long startNanos) {
         return observation.responded() ? startNanos - observation.ageNanos() : startNanos;
     }
 
     /**
-     * What a probe adds to the last observation; null if it is older.
+     * Merges a probe result with the last observation; returns null if the result is older.
      *
-     * @param last the observation that counts so far; null before the first
+     * @param last the current observation; null before the first
      */
     @Nullable
     Observation merge(Observation observation, long startNanos, @Nullable Observation last) {
         if (requestedNanos(observation, startNanos) < stepProbeNanos) {
             return null;
         }
-        // The engine repeats the answer to its last probe, and a step has seen more since.
+        // The engine repeats the response to its last probe, but a step has made a newer observation since.
         boolean repeatsOlder = !observation.responded()
                 && respondedNanos <= stepProbeNanos
                 && last != null
@@ -41,12 +44,12 @@ final class ProbeFreshness {
                 : observation;
     }
 
-    /** Records that a step has ended which probed the server after its work. */
+    /** Records the end of a step that ran its own probe. */
     void recordStepProbe(long nowNanos) {
         stepProbeNanos = nowNanos;
     }
 
-    /** Records an observation that counts, and the start of its probe. */
+    /** Records an accepted observation and the start time of its probe. */
     void recordProbe(Observation observation, long startNanos) {
         probeStartNanos = startNanos;
         if (observation.responded()) {
@@ -57,17 +60,17 @@ final class ProbeFreshness {
         }
     }
 
-    /** The start of the newest probe, with or without an answer. */
+    /** The start time of the latest probe, with or without a response. */
     long probeStartNanos() {
         return probeStartNanos;
     }
 
-    /** When the server was asked for its newest answer. It said then whether it takes writes. */
+    /** The request time of the latest response, which shows whether the server is writable. */
     long respondedNanos() {
         return respondedNanos;
     }
 
-    /** When the server was asked for its newest whole answer. It said then what it holds, and what its commits wait for. */
+    /** The request time of the latest full response, which shows the server's position and required acks. */
     long fullResponseNanos() {
         return fullResponseNanos;
     }

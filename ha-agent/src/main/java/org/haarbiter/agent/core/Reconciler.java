@@ -13,7 +13,9 @@ import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
-/** The steps that the engine was told to take, what they have done to the server, and which comes next. One thread. */
+/**
+ * Tracks the steps issued to the engine and their effects on the server, and selects the next step. Not thread-safe.
+ */
 final class Reconciler {
     private final EngineCapabilities capabilities;
     private final AgentTimeouts timeouts;
@@ -29,7 +31,7 @@ final class Reconciler {
     private @Nullable Step runningStep;
     private boolean fencing;
 
-    /** A seal, fence or drain that has returned; it counts once an observation that began later confirms it. */
+    /** A finished seal, fence or drain. It takes effect once a probe that started later confirms it. */
     private @Nullable Step unconfirmed;
 
     private long confirmableNanos;
@@ -43,21 +45,24 @@ final class Reconciler {
     private long retryNanos = Long.MIN_VALUE;
     private @Nullable Problem failure;
 
-    /** When this agent itself opened writes; unlike {@link EnforcementState#writableSinceNanos} not when it found them open. */
+    /**
+     * When this agent enabled writes. Unlike {@link EnforcementState#writableSinceNanos}, not set when it found them
+     * enabled.
+     */
     private long promotedNanos = Long.MIN_VALUE;
 
     private long rebuildNotBeforeNanos = Long.MIN_VALUE;
 
-    /** The epoch of the newest rebuild. A rebuild that another epoch asks for needn't wait. */
+    /** The epoch of the latest rebuild. A rebuild in a different epoch skips the retry delay. */
     private long rebuiltEpoch;
 
-    /** True if the server has been rebuilt since it last worked as a part of the group. */
+    /** True if the server has been rebuilt since it was last a primary or replica. */
     private boolean rebuilt;
 
     /**
-     * Starts without any step taken.
+     * Creates a reconciler that has issued no step.
      *
-     * @param leftWritable true if an earlier agent may have left the server open
+     * @param leftWritable true if a previous agent may have left the server writable
      */
     Reconciler(
             EngineCapabilities capabilities,
@@ -79,26 +84,26 @@ final class Reconciler {
         this.state = EnforcementState.initial(leftWritable);
     }
 
-    // What was done.
+    // Current state.
 
     EnforcementState state() {
         return state;
     }
 
-    /** True if the answer to a question of the given time shows the effect of opening the server. */
+    /** True if the response to a request sent at the given time reflects that writes were enabled. */
     boolean reflectsWritesEnabled(long requestedNanos) {
         return requestedNanos > state.writableSinceNanos();
     }
 
-    /** How many acknowledgements commits wait for, and will until the next answer. */
+    /** The required acks in effect from now until the next response. */
     int requiredAcks(Observation server, long fullResponseNanos) {
         return acks.requiredAcks(
                 server, state.writableEpoch() == 0 || reflectsWritesEnabled(fullResponseNanos), runningStep);
     }
 
     /**
-     * The fenced epoch to report to the masters; 0 for none. The leader takes the position in the same report as final, so a fence or
-     * drain is reported only with a position that was read after it.
+     * The fenced epoch to report to the masters; 0 for none. The leader treats the position in the same report as
+     * final, so a fence or drain is reported only with a position that was read after it.
      */
     long reportedFencedEpoch() {
         return fencedPositionStale ? 0 : state.fencedEpoch();
@@ -108,13 +113,13 @@ final class Reconciler {
         return fencing;
     }
 
-    /** True if the server is being rebuilt, or is to be rebuilt. However good its position looks, an operator doesn't trust its data. */
+    /** True if a rebuild is running or pending. The server's data is then untrusted, regardless of its position. */
     boolean isRebuilding(@Nullable Goal goal) {
         return runningStep instanceof Step.Rebuild
                 || (goal != null && goal.role() == TargetRole.REBUILT && !isRebuilt());
     }
 
-    /** True if no step is under way, and the last step hasn't failed. */
+    /** True if no step is running and the last step did not fail. */
     boolean isSteady() {
         return isIdle() && failure == null;
     }
@@ -123,7 +128,7 @@ final class Reconciler {
         return runningStep == null && !fencing && unconfirmed == null;
     }
 
-    /** Why the last step failed; null where it didn't. */
+    /** Why the last step failed; null if it did not. */
     @Nullable
     Problem failure() {
         return failure != null ? failure : eviction.failure();
@@ -134,18 +139,18 @@ final class Reconciler {
         return server.eligibility().rejectsReads() || eviction.isActive();
     }
 
-    /** The settings that somebody else has changed lately. */
+    /** Problems for the settings that were recently changed externally. */
     List<Problem> drifts(long nowNanos) {
         return drifts.problems(nowNanos);
     }
 
-    // What was seen.
+    // Events.
 
     /**
-     * Takes an observation of a server that takes commands.
+     * Processes an observation of a server that accepts commands.
      *
-     * @param requestedNanos when the server was asked
-     * @param effectiveNanos the time up to which the effects of finished steps show in the observation
+     * @param requestedNanos when the request was sent to the server
+     * @param effectiveNanos the observation reflects the steps that finished by this time
      */
     void onObservation(
             @Nullable Observation before,
@@ -154,13 +159,13 @@ final class Reconciler {
             long requestedNanos,
             long effectiveNanos) {
         Step step = unconfirmed;
-        // A seal is worth as much as the position that comes with it.
+        // A seal is confirmed only together with the server's position.
         boolean conclusive = step instanceof Step.Seal ? current.fullResponse() : current.responded();
         if (!conclusive
                 && step != null
                 && goal != null
                 && (step.epoch() != goal.epoch() || (step instanceof Step.Seal && goal.role() == TargetRole.REPLICA))) {
-            // Nobody waits for this step any more, and the next one may be what makes the server answer.
+            // The step is obsolete, and the next one may be needed to make the server respond.
             unconfirmed = null;
         }
         if (!current.responded()) {
@@ -168,7 +173,7 @@ final class Reconciler {
         }
         boolean writable = goal != null && state.writableEpoch() > 0 && state.writableEpoch() == goal.epoch();
         state = state.afterProbe(current, requestedNanos);
-        // An order to open writes that had its lease may still be carried out after the fence.
+        // A promotion that has passed its lease check may still enable writes after the fence.
         if (step != null
                 && conclusive
                 && effectiveNanos >= confirmableNanos
@@ -189,12 +194,14 @@ final class Reconciler {
         }
     }
 
-    /** Records that the process has ended, so that no order to it counts any more. */
+    /** Records that the process has exited, so pending commands to it no longer matter. */
     void onProcessExit() {
         state = state.afterExit();
     }
 
-    /** Forgets the earlier steps, since there is a new process, or a cluster that another agent spoke for. */
+    /**
+     * Discards earlier steps after a process change, or after taking over an Elasticsearch cluster from another agent.
+     */
     void reset() {
         state = state.reset();
         lastFollow = null;
@@ -203,29 +210,29 @@ final class Reconciler {
     }
 
     /**
-     * Starts over as after a restart, since the agent that speaks for the cluster has changed. One agent doesn't know what another has
-     * done to the cluster.
+     * Resets as after a restart, because the Elasticsearch cluster's active agent has changed and one agent does not
+     * know another's steps.
      */
     void onActiveAgentChanged() {
         state = state.afterWritesDisabled();
         reset();
     }
 
-    /** Takes a changed goal. A failure under the previous goal says nothing about the new goal. */
+    /** Processes a goal change. A failure under the previous goal does not apply to the new one. */
     void onGoalChanged(Goal goal) {
         retryNanos = Long.MIN_VALUE;
         failure = null;
         rebuilt &= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.PRIMARY;
     }
 
-    // What comes next.
+    // Step selection.
 
-    /** When a step may be taken again; {@link Long#MAX_VALUE} for none. */
+    /** When a step may be retried; {@link Long#MAX_VALUE} for none. */
     long retryNanos() {
         return retryNanos == Long.MIN_VALUE ? Long.MAX_VALUE : retryNanos;
     }
 
-    /** As {@link AgentCore#nextStep} says. */
+    /** See {@link AgentCore#nextStep}. */
     @Nullable
     Step nextStep(Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
         if (goal != null) {
@@ -261,7 +268,7 @@ final class Reconciler {
         return step;
     }
 
-    /** As {@link AgentCore#fenceBeforeStop} says. */
+    /** See {@link AgentCore#fenceBeforeStop}. */
     Step.@Nullable Fence fenceBeforeStop(
             Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
         fencingPolicy.updateDeadline(server, goal, state, requiredAcks(server, fullResponseNanos));
@@ -275,8 +282,8 @@ final class Reconciler {
     private @Nullable Step desiredStep(Observation server, long fullResponseNanos, Goal goal, long nowNanos) {
         return switch (goal.role()) {
             case OBSERVE -> null;
-            // Whoever is fenced is sealed, too: what an older source still sends, and its own commits that still
-            // wait, would part it from the new one after its position was compared.
+            // A fenced member is also sealed. Otherwise events from its old source and its own pending commits could
+            // make it diverge from the new primary after its position was compared.
             case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
             case REBUILT -> rebuildStep(server, goal, nowNanos);
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, nowNanos);
@@ -296,8 +303,8 @@ final class Reconciler {
     }
 
     /**
-     * True if the server needs no further copy. No agent copies a cluster: an operator restores it, and its position tells when it is
-     * whole.
+     * True if the server needs no further rebuild. Agents never rebuild an Elasticsearch cluster: an operator restores
+     * it, and its position shows when it is complete.
      */
     private boolean isRebuilt() {
         return rebuilt || capabilities.positionKind().streamed();
@@ -307,7 +314,9 @@ final class Reconciler {
         return server.receiving() && Objects.equals(server.source(), goal.source());
     }
 
-    /** False once a copy has begun to replace the server's data. A server whose log was reset still has its data. */
+    /**
+     * False once a rebuild has started to replace the server's data. A server whose log was reset still has its data.
+     */
     private static boolean hasOwnData(Observation server) {
         return !server.rebuilding()
                 || server.problems().stream()
@@ -316,9 +325,9 @@ final class Reconciler {
     }
 
     /**
-     * The next step of a rebuild; null for none. The server is sealed first, so that its position is final, then rebuilt until a copy is
-     * whole. Rows may be missing whatever its position says. An agent that restarts after the copy, but before the member joins, copies
-     * once more.
+     * The next step of a rebuild; null for none. The server is sealed first, so that its position is final, and then
+     * rebuilt until a rebuild completes, because rows may be missing regardless of its position. An agent that restarts
+     * after the rebuild but before the member joins rebuilds again.
      */
     private @Nullable Step rebuildStep(Observation server, Goal goal, long nowNanos) {
         if (!server.rebuilding() && state.sealedEpoch() != goal.epoch()) {
@@ -330,7 +339,7 @@ final class Reconciler {
                 && capabilities.positionKind().parse(goal.primaryPosition()).covers(received)
                 && capabilities.positionKind().parse(server.applied()).covers(received)
                 && received.canResumeFrom(capabilities.positionKind().parse(goal.targetPosition()));
-        // A copy is newer than what the leader has heard of the primary yet.
+        // A freshly rebuilt server may be ahead of the last primary position that the leader has received.
         return complete || (rebuiltEpoch == goal.epoch() && nowNanos < rebuildNotBeforeNanos)
                 ? null
                 : new Step.Rebuild(
@@ -347,7 +356,7 @@ final class Reconciler {
         }
         if (!writable) {
             if (server.writable() && goal.targetPosition().isEmpty() && server.requiredAcks() == goal.requiredAcks()) {
-                // A new agent beside an open primary, or the same primary under a new epoch: nothing has to move.
+                // A new agent on a writable primary, or the same primary in a new epoch: no promotion is needed.
                 onWritesEnabled(goal.epoch(), goal.requiredAcks(), nowNanos);
                 state = state.afterPromotionFinished(goal.epoch());
                 return null;
@@ -363,7 +372,7 @@ final class Reconciler {
         if (server.requiredAcks() != goal.requiredAcks()) {
             return new Step.SetRequiredAcks(goal.epoch(), server.requiredAcks(), goal.requiredAcks());
         }
-        // Not at once: the first writes wait for followers to attach, and settling takes the server's time.
+        // Delayed, because the first writes wait for replicas to attach, and finishing the promotion loads the server.
         boolean due = nowNanos >= state.writableSinceNanos() + AgentTimeouts.nanos(timeouts.retryMillis());
         return state.promotionFinishedEpoch() == goal.epoch() || !due ? null : new Step.FinishPromotion(goal.epoch());
     }
@@ -375,10 +384,10 @@ final class Reconciler {
     }
 
     /**
-     * A step has ended.
+     * Records that a step has finished.
      *
-     * @param problem a sentence where it failed; null where it succeeded
-     * @param exited the server's process is known to have ended, or was never seen
+     * @param problem the error message; null on success
+     * @param exited true if the server process is known to have exited, or was never observed
      */
     void onStepFinished(Step step, @Nullable String problem, boolean exited, long nowNanos) {
         if (step instanceof Step.Fence) {
@@ -394,7 +403,7 @@ final class Reconciler {
         if (step instanceof Step.Promote) {
             confirmableNanos = nowNanos;
         }
-        // Given again after a while if its effect doesn't show.
+        // The step is retried after a delay if it has no visible effect.
         lastStep = step;
         retryNanos = nowNanos + AgentTimeouts.nanos(timeouts.retryMillis());
         if (step instanceof Step.Rebuild) {
@@ -442,7 +451,8 @@ final class Reconciler {
     }
 
     private void awaitConfirmation(Step step, long nowNanos) {
-        // A fence is repeated until it is confirmed. Counted from each, a slow server's answers would all be too old.
+        // A fence is repeated until it is confirmed. If each repetition reset this time, a slow server's responses
+        // would always be too old.
         confirmableNanos = step.equals(unconfirmed) ? confirmableNanos : nowNanos;
         unconfirmed = step;
     }

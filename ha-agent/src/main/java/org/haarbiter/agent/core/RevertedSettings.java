@@ -8,7 +8,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.TargetRole;
 
-/** Settings of the server that somebody else has changed: told to operators for a while after they were put back. */
+/** Tracks external changes to server settings, and reports them to operators for a while after they were reverted. */
 final class RevertedSettings {
     private static final long RETENTION_NANOS = AgentTimeouts.nanos(600_000);
 
@@ -17,10 +17,10 @@ final class RevertedSettings {
     private final TreeMap<String, Drift> drifts = new TreeMap<>();
 
     /**
-     * Records that somebody else has changed a setting.
+     * Records an external change to a setting.
      *
      * @param setting a one-word name for the setting
-     * @param message what was found, and what the setting must be, in complete sentences
+     * @param message the observed and the required value, in complete sentences
      */
     void recordDrift(String setting, String message, long nowNanos) {
         Problem problem = Problem.warning(
@@ -28,7 +28,7 @@ final class RevertedSettings {
         drifts.put(setting, new Drift(problem, nowNanos));
     }
 
-    /** Notices whether a replica at rest no longer is as the arbiter had set it, though no step is under way. */
+    /** Detects external changes to a replica in steady state. Called only while no step is running. */
     void detectReplicaDrift(Observation before, Observation current, Goal goal, long startNanos) {
         if (goal.role() != TargetRole.REPLICA || !Reconciler.replicatesFromSource(before, goal)) {
             return;
@@ -48,7 +48,7 @@ final class RevertedSettings {
         }
     }
 
-    /** Records that a primary which the arbiter has opened refuses writes, though no step is under way. It is opened again in a moment. */
+    /** Records that a primary became read-only while no step was running. The agent enables writes again shortly. */
     void recordReadOnlyDrift(long startNanos) {
         recordDrift(
                 "closed",

@@ -7,20 +7,20 @@ import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The server's health, as the agent's loop saw it at its last turn. {@link AgentCore#hasLease} says, by the clock, whether the
- * server may still take writes. Immutable.
+ * The server's health as of the last iteration of the agent loop. Use {@link AgentCore#hasLease} to check whether the
+ * server may still accept writes. Immutable.
  *
- * @param state the state of the process, as far as the agent can tell
- * @param detail the evidence for the state; empty while all is well
- * @param role the role that the masters want for the server; null if they haven't said
+ * @param state the observed state of the process
+ * @param detail the evidence for the state; empty while healthy
+ * @param role the role in the current goal; null if there is no goal
  * @param epoch the epoch of that goal; 0 if there is none
- * @param writableEpoch the epoch under which the agent opened writes, if the server was seen to take writes since. Otherwise 0, and
- *     also 0 as soon as a fence is due or under way
- * @param replicating true if the server receives and applies from the source that the masters want
- * @param rejectsReads true if the server, as a replica, refuses clients that only read
- * @param lagMillis the server's lag, in ms; -1 if unknown
- * @param probedNanos the start of the probe that these values are from, on the agent's monotonic clock
- * @param standby true if another agent speaks for the cluster of which the server is a node
+ * @param writableEpoch the epoch in which the agent enabled writes, if a probe has confirmed it. Otherwise 0, and also
+ *     0 as soon as a fence is due or running
+ * @param replicating true if the server receives and applies from the desired source
+ * @param rejectsReads true if the server, as a replica, rejects read-only clients
+ * @param lagMillis the replication lag, in ms; -1 if unknown
+ * @param probedNanos the start time of the probe behind these values, on the agent's monotonic clock
+ * @param standby true if another agent is the active agent of the server's Elasticsearch cluster
  */
 public record ServerHealth(
         ServerState state,

@@ -4,13 +4,13 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.HostPort;
 
-/** One command to the engine. Each is safe to give twice. */
+/** An idempotent command to the engine. */
 public sealed interface Step {
 
-    /** The epoch of the goal that asks for it. */
+    /** The epoch of the goal that requires this step. */
     long epoch();
 
-    /** See {@link org.haarbiter.agent.engine.Engine#fence}. May be given while another step is under way. */
+    /** See {@link org.haarbiter.agent.engine.Engine#fence}. May be issued while another step is running. */
     record Fence(long epoch, String reason) implements Step {}
 
     /** See {@link org.haarbiter.agent.engine.Engine#drain}. */
@@ -35,11 +35,12 @@ public sealed interface Step {
     record DisconnectClients(long epoch) implements Step {}
 
     /**
-     * See {@link org.haarbiter.agent.engine.Engine#rebuild}, before which the surplus is kept. Takes long; only fences may be given
-     * meanwhile.
+     * Exports errant transactions, then runs {@link org.haarbiter.agent.engine.Engine#rebuild}. Long-running; only
+     * fences may be issued meanwhile.
      *
-     * @param primaryPosition the primary's position; what this server holds beyond that is its surplus
-     * @param exportErrant true if the server may have a surplus; false if an earlier copy was interrupted, and nothing of its own is left
+     * @param primaryPosition the primary's position; this server's transactions beyond it are errant
+     * @param exportErrant true if the server may have errant transactions; false if an interrupted rebuild has already
+     *     replaced its data
      */
     record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant) implements Step {}
 

@@ -3,8 +3,8 @@ package org.haarbiter.agent.core;
 import org.haarbiter.common.model.Goal;
 
 /**
- * The lease to take writes under one epoch. The leader grants it, or all peers together, and it ends by this machine's clock.
- * Changed by one thread, read by any.
+ * The lease to accept writes in one epoch. Granted by the leader or by all peers together; expires by the local clock.
+ * Written by one thread, read by any.
  */
 final class WriteLease {
     private record Grant(long epoch, long endNanos) {
@@ -13,17 +13,23 @@ final class WriteLease {
 
     private final long slackNanos;
 
-    /** The present lease, as one reference, so that another thread never sees the end of one epoch's lease with another epoch's number. */
+    /**
+     * The current lease. A single reference, so that other threads never see one epoch's expiry with another epoch's
+     * number.
+     */
     private volatile Grant grant = Grant.NONE;
 
-    /** The end, past or future, of the newest lease that the present process has had. */
+    /** The latest lease expiry of the current process, past or future. */
     private long newestEndNanos = Long.MIN_VALUE;
 
     WriteLease(AgentTimeouts timeouts) {
         this.slackNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis());
     }
 
-    /** Extends the lease, but never shortens it within an epoch: the leader and the peers may each grant more than the other. */
+    /**
+     * Extends the lease. Never shortens it within an epoch, since either the leader or the peers may have granted the
+     * later expiry.
+     */
     void extend(long epoch, long endNanos) {
         Grant current = grant;
         if (current.epoch() != epoch || current.endNanos() <= endNanos) {
@@ -32,24 +38,24 @@ final class WriteLease {
         newestEndNanos = Math.max(newestEndNanos, endNanos);
     }
 
-    /** Ends the lease: writes may not be opened any more. The server may stay open until the lease would have ended. */
+    /** Revokes the lease: writes may no longer be enabled. The server may stay writable until the original expiry. */
     void revoke() {
         grant = Grant.NONE;
     }
 
-    /** Forgets the lease, since the process that had it has ended, or nobody knows by which clock it ends. */
+    /** Discards the lease, because its process has exited or the clock is no longer reliable. */
     void reset() {
         grant = Grant.NONE;
         newestEndNanos = Long.MIN_VALUE;
     }
 
-    /** True while writes may be open under the epoch. Any thread. */
+    /** True while the lease allows writes in the epoch. Thread-safe. */
     boolean allows(long epoch, long nowNanos) {
         Grant current = grant;
         return !current.equals(Grant.NONE) && current.epoch() == epoch && nowNanos < current.endNanos() - slackNanos;
     }
 
-    /** How long writes may go on under whatever epoch, in ns; 0 for not at all. Any thread. */
+    /** How long writes remain allowed in any epoch, in ns; 0 if they are not allowed. Thread-safe. */
     long remainingNanos(long nowNanos) {
         Grant current = grant;
         return current.equals(Grant.NONE) ? 0 : Math.max(0, current.endNanos() - slackNanos - nowNanos);
@@ -64,7 +70,7 @@ final class WriteLease {
                 && current.endNanos() - nowNanos > leaseNanos - leaseNanos * 2 / 5;
     }
 
-    /** The end of the lease; {@link Long#MIN_VALUE} if there is no lease. */
+    /** The lease expiry; {@link Long#MIN_VALUE} if there is no lease. */
     long endNanos() {
         return grant.endNanos();
     }
@@ -75,7 +81,7 @@ final class WriteLease {
         return current.equals(Grant.NONE) ? Long.MAX_VALUE : current.endNanos() - slackNanos;
     }
 
-    /** The end, past or future, of the newest lease that the present process has had; {@link Long#MIN_VALUE} for none. */
+    /** The latest lease expiry of the current process, past or future; {@link Long#MIN_VALUE} for none. */
     long newestEndNanos() {
         return newestEndNanos;
     }

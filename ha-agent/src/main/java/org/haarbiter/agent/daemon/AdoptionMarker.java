@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records in the server's data directory that its current process is adopted. An agent that has lost its state directory still knows
- * then that the server's lease is running out. The file names one process, so a backup or clone of the data is no evidence. For the
- * loop's thread.
+ * Records in the server's data directory that its current process is adopted, so that an agent that has lost its state
+ * directory still knows that the server's lease will expire. The file identifies one process, so a marker in a backup
+ * or clone has no effect. Confined to the loop thread.
  */
 final class AdoptionMarker {
     private static final Logger LOG = LoggerFactory.getLogger(AdoptionMarker.class);
@@ -35,11 +35,11 @@ final class AdoptionMarker {
     private String writtenInstance = "";
     private long attemptNanos;
 
-    /** Set on the disk's thread. */
+    /** Written on the disk executor's thread. */
     private volatile @Nullable Problem failure;
 
     /**
-     * Touches no file before {@link #update}.
+     * Creates the marker. No file is accessed before {@link #update}.
      *
      * @param directory the server's data directory; null if there is none
      * @param diskExecutor runs the file operations in order; they may block on the server's disk
@@ -57,17 +57,18 @@ final class AdoptionMarker {
         return ".ha-arbiter-adopted." + group + "." + member;
     }
 
-    /** True if the data directory has this member's marker, whichever process it names; false for a null directory. */
+    /** True if the data directory has this member's marker, for any process; false for a null directory. */
     static boolean exists(String group, String member, @Nullable Path directory) {
         return directory != null && Files.exists(directory.resolve(fileName(group, member)));
     }
 
     /**
-     * Reads the marker once for each server process, and writes it once if that process is adopted. Retries after a failure.
+     * Reads the marker once for each server process, and writes it once if that process is adopted. Retries after a
+     * failure.
      *
      * @param instance the running server process
      * @param adopted true if this agent has a goal other than observe
-     * @param onFound receives {@code instance} on the disk's thread if an earlier agent has marked it
+     * @param onFound receives {@code instance} on the disk executor's thread if a previous agent has marked it
      */
     void update(String instance, boolean adopted, Consumer<String> onFound) {
         boolean retry = failure != null && ticker.nanos() - attemptNanos >= RETRY_NANOS;

@@ -15,8 +15,8 @@ import java.util.jar.JarFile;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * Starts an agent beside no server and without a master, and ends: {@code archive-classes.sh} has the JVM write down which classes
- * that takes. Everything is in the directory that it is given and on ports that nobody uses, so no server of this machine is touched.
+ * Starts an agent without a server or a master and exits, so that {@code archive-classes.sh} can record the loaded
+ * classes in a CDS archive. Uses only the given directory and free ports, so it affects no server on this host.
  */
 final class AgentCdsTrainingMain {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
@@ -27,7 +27,10 @@ final class AgentCdsTrainingMain {
 
     private AgentCdsTrainingMain() {}
 
-    /** Takes an empty directory. Ends with 0 after a start, or with that start's code where it failed. */
+    /**
+     * Takes an empty directory as its argument. Exits with 0 after a successful start, otherwise with the failed
+     * start's exit code.
+     */
     public static void main(String[] arguments) throws Exception {
         Path directory = Path.of(arguments[0]);
         Path credentials = Files.createFile(
@@ -37,7 +40,7 @@ final class AgentCdsTrainingMain {
         int agentPort = freePort();
         int metricsPort = freePort();
         Path file = directory.resolve("ha-agent.yaml");
-        // Its own port for agents stands in for a master's: it answers a ping.
+        // The agent's own peer listener acts as the master, since it responds to pings.
         Files.writeString(file, """
                 {group: none, member: none, site: none, address: "127.0.0.1:%d", agent-address: "127.0.0.1:%d",
                  masters: ["127.0.0.1:%d"], metrics: "127.0.0.1:%d", state-directory: state, engine: mariadb,
@@ -59,9 +62,9 @@ final class AgentCdsTrainingMain {
     }
 
     /**
-     * Loads this program's classes from the jar of the given class; most are needed only once a server answers. The libraries' classes
-     * are left out, since the whole archive counts to an agent's memory. With the clients of Redis and Elasticsearch in it, that was
-     * 8 MB more.
+     * Loads this program's classes from the jar of the given class; most are needed only once a server responds.
+     * Library classes are excluded because the entire archive counts toward an agent's memory: the Redis and
+     * Elasticsearch clients added 8 MB.
      */
     private static void loadClassesFromJarOf(Class<?> type)
             throws IOException, URISyntaxException, ClassNotFoundException {
@@ -87,7 +90,7 @@ final class AgentCdsTrainingMain {
             try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), metricsPort)) {
                 socket.getOutputStream().write("GET /metrics HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 exitCode = socket.getInputStream().readAllBytes().length > 0 ? 0 : 1;
-                // By then it has looked for its server, and a master has answered.
+                // Allow time for a probe and for a response from the master.
                 Thread.sleep(1_000);
             } catch (IOException e) {
                 // Not up yet.

@@ -46,23 +46,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs an {@link AgentCore} over an {@link Engine}. The thread that carries the links to the masters owns the core, too: on a
- * busy machine each turn of another thread would cost milliseconds of a failover. The engine's looks, commands and fences each
- * have a thread of their own, so that none waits for another.
+ * Runs an {@link AgentCore} against an {@link Engine}. The core runs on the I/O thread of the master connections,
+ * because on a busy host each thread handoff would add milliseconds to a failover. Probes, commands and fences each
+ * have their own thread, so they never block each other.
  */
 public final class AgentLoop implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AgentLoop.class);
 
-    /** A step that goes on failing in the same way is logged this often. */
+    /** The log interval for a step that keeps failing with the same error. */
     private static final long LOG_REPEAT_NANOS = 10_000_000_000L;
 
     private static final Duration EXPORT_TIMEOUT = Duration.ofMinutes(10);
 
-    /** The time limit of a rebuild. A copy of a large server takes hours; a copy that stands still ends by itself. */
+    /** Rebuilding a large server takes hours. A stalled transfer aborts automatically. */
     private static final Duration REBUILD_TIMEOUT = Duration.ofHours(24);
 
     /**
-     * The time after which a fence counts as stuck, once its server must be killed. No fence takes so long: it waits one second for the
+     * How long after the kill deadline a fence counts as stuck. A normal fence is faster: it waits one second for the
      * kernel.
      */
     private static final long FENCE_STUCK_NANOS = 3_000_000_000L;
@@ -93,7 +93,7 @@ public final class AgentLoop implements AutoCloseable {
     private volatile @Nullable MemberReport latestReport;
     private volatile @Nullable ServerHealth health;
 
-    // Only the loop's thread uses these.
+    // Confined to the loop thread.
     private boolean probing;
     private boolean probeAgain;
     private @Nullable String loggedUnreachableReason;
@@ -101,41 +101,42 @@ public final class AgentLoop implements AutoCloseable {
     private long wakeNanos;
     private @Nullable Future<?> wakeTask;
 
-    /** When the fence that is under way began; 0 while none is. */
+    /** The start time of the running fence; 0 if there is none. */
     private long fenceStartNanos;
 
-    /** The last time at which a server that is slow to close still had time left. */
+    /** The last time at which a server that is slow to fence still had grace time left. */
     private long lastGraceNanos = Long.MIN_VALUE;
 
     /**
-     * The loop's intervals and time limits.
+     * The loop's intervals and timeouts.
      *
-     * @param heartbeatIntervalMillis the time between heartbeats, and between probes of the server if {@link AgentCore#isProbeDue}
-     * @param probeTimeoutMillis the longest a probe may take
-     * @param commandTimeoutMillis the longest a command may take
-     * @param fenceTimeoutMillis the longest a fence may take
+     * @param heartbeatIntervalMillis the interval between heartbeats, and between probes if
+     *     {@link AgentCore#isProbeDue}
+     * @param probeTimeoutMillis the probe timeout
+     * @param commandTimeoutMillis the command timeout
+     * @param fenceTimeoutMillis the fence timeout
      */
     public record Timing(
             int heartbeatIntervalMillis, int probeTimeoutMillis, int commandTimeoutMillis, int fenceTimeoutMillis) {
-        /** The shortest command timeout, in ms: twice the time for which a SQL server lets the agent wait for a lock. */
+        /** The minimum command timeout, in ms: twice the agent's lock wait timeout on a SQL server. */
         public static final int MIN_COMMAND_MILLIS = 2_000;
     }
 
-    /** The masters, as receivers of heartbeats. Called on the loop's thread; must not block. */
+    /** Sends heartbeats to the masters. Called on the loop thread; must not block. */
     public interface Masters {
-        /** A heartbeat that is due goes to every master: each may be the next leader. */
+        /** Sends a periodic heartbeat to every master, since any of them may be the next leader. */
         void broadcast(Heartbeat heartbeat);
 
         /**
-         * Sends the leader an early heartbeat, with news that it may be waiting for. The other masters get the news with the next heartbeat
-         * that is due. In a switch each message takes processor time from the messages that open the group again.
+         * Sends an early heartbeat to the leader only. The other masters receive the change with the next periodic
+         * heartbeat, because during a switch every extra message competes for CPU time with the promotion.
          */
         void sendToLeader(Heartbeat heartbeat);
     }
 
     /** The other agents of the group. Called on the loop's thread; must not block. */
     public interface Peers {
-        /** Keeps these peers reachable. Called with each heartbeat that is due. */
+        /** Maintains connections to these peers. Called with each periodic heartbeat. */
         void update(PeerList list);
 
         /** Sends the request to all peers. */
@@ -143,14 +144,14 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     /**
-     * Starts at once.
+     * Creates and starts the loop.
      *
-     * @param reportEnricher adds what only the process knows (say, an unreachable master) to the sighting's problems
-     * @param exportDirectory the directory in which the data that only this server held is saved before a rebuild
-     * @param eventLoop the thread that owns the core, and calls {@code masters} and {@code reportEnricher}. Its queue is bounded: one probe,
-     *     one command and one fence at a time, and the end of each server process
-     * @param watchdog is told after each turn of that thread, unless a fence has been under way for too long. Then it is better
-     *     that another process fences
+     * @param reportEnricher adds problems known only to the daemon, such as an unreachable master, to the report
+     * @param exportDirectory where errant transactions are exported before a rebuild
+     * @param eventLoop the thread that owns the core and calls {@code masters} and {@code reportEnricher}. Its queue is
+     *     bounded: one probe, one command and one fence at a time, plus each server process exit
+     * @param watchdog notified after each loop iteration unless a fence is stuck, in which case another process should
+     *     fence
      */
     public AgentLoop(
             AgentCore core,
@@ -195,7 +196,7 @@ public final class AgentLoop implements AutoCloseable {
         };
     }
 
-    /** A leader's answer. On the loop's thread. */
+    /** Processes a leader's response. Call on the loop thread. */
     public void onResponse(HeartbeatResponse response) {
         run(() -> {
             core.onResponse(response, ticker.nanos());
@@ -205,40 +206,43 @@ public final class AgentLoop implements AutoCloseable {
         });
     }
 
-    /** True if the current goal lets the agent change its server. On the loop's thread. */
+    /** True if the current goal allows the agent to modify its server. Call on the loop thread. */
     boolean isManaged() {
         Goal goal = core.goal();
         return goal != null && goal.role() != TargetRole.OBSERVE;
     }
 
-    /** Answers another agent that asks for a lease. On the loop's thread. */
+    /** Handles another agent's lease request. Call on the loop thread. */
     public PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost) {
         PeerLeaseResponse response = core.onPeerRequest(request, isAtHost, ticker.nanos());
         run(() -> {});
         return response;
     }
 
-    /** Another agent has answered. On the loop's thread. */
+    /** Processes a peer's response to a lease request. Call on the loop thread. */
     public void onResponse(PeerLeaseResponse response) {
         run(() -> core.onPeerResponse(response));
     }
 
-    /** The agent's disk holds this epoch. On the loop's thread. */
+    /** Records that the epoch has been persisted. Call on the loop thread. */
     void onEpochPersisted(long epoch) {
         core.onEpochPersisted(epoch);
     }
 
-    /** The sighting that was last sent to a master; null before the first heartbeat. Any thread. */
+    /** The last report sent to a master; null before the first heartbeat. Thread-safe. */
     public @Nullable MemberReport latestReport() {
         return latestReport;
     }
 
-    /** The server's health as of the loop's last turn; null before the first probe and once the loop is closed. Any thread. */
+    /**
+     * The server's health as of the last loop iteration; null before the first probe and after the loop is closed.
+     * Thread-safe.
+     */
     public @Nullable ServerHealth health() {
         return health;
     }
 
-    /** True if the server may take writes under this epoch now. Any thread. */
+    /** True if the lease currently allows writes in this epoch. Thread-safe. */
     public boolean hasLease(long epoch) {
         return core.hasLease(epoch, ticker.nanos());
     }
@@ -247,22 +251,25 @@ public final class AgentLoop implements AutoCloseable {
         return core.graceNanos(ticker.nanos());
     }
 
-    /** How long the server may go on taking writes without a further answer, in ns; 0 where it may not. Any thread. */
+    /** How long the server may accept writes without a lease renewal, in ns; 0 if there is no lease. Thread-safe. */
     public long leaseRemainingNanos() {
         return core.leaseRemainingNanos(ticker.nanos());
     }
 
-    /** A kind of step and how it ended. */
+    /** A step type and its outcome. */
     public record StepCount(String step, String outcome) {}
 
-    /** How often each step was carried out since the start. Any thread. */
+    /** The number of executions of each step since startup. Thread-safe. */
     public Map<StepCount, Long> stepCounts() {
         Map<StepCount, Long> counts = new LinkedHashMap<>();
         stepCounts.forEach((key, count) -> counts.put(key, count.sum()));
         return counts;
     }
 
-    /** Runs the event on the loop's thread, and then whatever follows from it. Runs nothing once the loop is closed. Any thread. */
+    /**
+     * Runs the event on the loop thread, followed by any resulting steps. Does nothing once the loop is closed.
+     * Thread-safe.
+     */
     void post(Runnable event) {
         try {
             eventLoop.execute(() -> run(event));
@@ -288,7 +295,7 @@ public final class AgentLoop implements AutoCloseable {
             }
         } catch (RuntimeException e) {
             if (closed && e instanceof RejectedExecutionException) {
-                // Another thread has closed the loop in the middle of this turn.
+                // Another thread closed the loop during this iteration.
                 return;
             }
             LOG.error("a fault in the agent itself", e);
@@ -397,7 +404,7 @@ public final class AgentLoop implements AutoCloseable {
         });
     }
 
-    /** Logs why the server isn't reached, or that it is reached now. An operator who has just started the agent reads the log first. */
+    /** Logs changes in the server's reachability. An operator who has just started the agent checks the log first. */
     private void logReachability() {
         String reason = core.unreachableReason();
         if (reason != null && !reason.equals(loggedUnreachableReason)) {
@@ -418,9 +425,9 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     private void execute(Step step) {
-        // A step that fails is given again every 100 ms or so, for as long as its cause lasts.
+        // A failing step is retried about every 100 ms for as long as the cause persists.
         String loggedProblem = recentlyLoggedProblem(step);
-        // It is repeated every second, and logged only when it finds clients.
+        // This step repeats every second, so it is logged only when it finds clients.
         boolean routine = step instanceof Step.DisconnectClients;
         if (step instanceof Step.Fence) {
             fenceStartNanos = ticker.nanos();
@@ -462,7 +469,7 @@ public final class AgentLoop implements AutoCloseable {
                     core.onStepFinished(step, observation, startNanos, ticker.nanos());
                 }
             });
-            // Last: a line of the log takes as long as the command, and the group waits for what comes of that.
+            // Log last: writing a log line takes as long as the command, and the group is waiting for the result.
             if (problem == null && !routine) {
                 LOG.info(
                         "step {} done in {} ms",
@@ -481,7 +488,7 @@ public final class AgentLoop implements AutoCloseable {
                 : step instanceof Step.Rebuild ? rebuildExecutor : commandExecutor;
     }
 
-    /** The problem that was logged for this step a short while ago; null if no recent failure was logged, or it was another step's. */
+    /** The error recently logged for this step; null if the last logged failure is old or belongs to another step. */
     private @Nullable String recentlyLoggedProblem(Step step) {
         Failure last = lastFailure;
         return last != null && last.step().equals(step) && ticker.nanos() - last.nanos() < LOG_REPEAT_NANOS
@@ -490,9 +497,9 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     /**
-     * Has the engine carry out a step.
+     * Executes a step on the engine.
      *
-     * @return the command's observation of the server after its work; null if a probe must tell
+     * @return the observation that the command made on completion; null if a separate probe is needed
      */
     private @Nullable Observation runStep(Step step) throws EngineException {
         Duration timeout = Duration.ofMillis(timing.commandTimeoutMillis());
@@ -552,17 +559,17 @@ public final class AgentLoop implements AutoCloseable {
         return TimeUnit.MILLISECONDS.toNanos(millis);
     }
 
-    /** True once the server was looked at. Any thread. */
+    /** True once the server has been probed. Thread-safe. */
     boolean hasProbed() {
         return probed;
     }
 
     /**
-     * Ends the loop for a stop in good order. The server is fenced first if it has to be.
+     * Stops the loop gracefully, fencing the server first if necessary.
      *
-     * @param timeout the time limit for the whole stop
-     * @return the end of the lease under which the server is left open, or {@link Long#MIN_VALUE} if it holds none. Null if the
-     *     server couldn't be left in good order
+     * @param timeout the timeout for the entire stop
+     * @return the expiry of the lease under which the server stays writable, or {@link Long#MIN_VALUE} if it has none;
+     *     null if the server could not be left in a safe state
      */
     @Nullable
     Long stopGracefully(Duration timeout) {
@@ -574,7 +581,7 @@ public final class AgentLoop implements AutoCloseable {
                 try {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
                     closed = true;
-                    // Load balancers are told before the server is fenced.
+                    // Fail the load balancers' health checks before fencing.
                     health = null;
                     fenceExecutor.execute(() -> fenced.complete(fence == null || tryFence(fence)));
                     leaseEnd.complete(core.leaseEndNanos());
@@ -583,7 +590,7 @@ public final class AgentLoop implements AutoCloseable {
                 }
             });
             long leaseEndNanos = leaseEnd.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-            // Behind a fence that is under way, if one is.
+            // The fence task is queued behind any running fence.
             return fenced.get(Math.max(0, deadline - ticker.nanos()), TimeUnit.NANOSECONDS) ? leaseEndNanos : null;
         } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {
             LOG.error("the server can't be left in good order", e);
@@ -605,7 +612,7 @@ public final class AgentLoop implements AutoCloseable {
         }
     }
 
-    /** Ends the engine's threads, not the loop's; the server stays as it is. */
+    /** Stops the engine's threads but not the loop thread. Does not change the server. */
     @Override
     public void close() {
         closed = true;
@@ -616,7 +623,7 @@ public final class AgentLoop implements AutoCloseable {
         rebuildExecutor.shutdownNow();
     }
 
-    /** Waits until the command that was under way at {@link #close} has ended, or its time is up. */
+    /** Waits up to the command timeout for the command that was running at {@link #close}. */
     void awaitCommand() throws InterruptedException {
         if (!commandExecutor.awaitTermination(timing.commandTimeoutMillis(), TimeUnit.MILLISECONDS)) {
             LOG.warn("a command is still under way after {} ms", timing.commandTimeoutMillis());

@@ -15,10 +15,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The agent as a process. It exits with 143 after SIGTERM and a stop in good order (Java's way of saying so). It exits with 1 if it
- * couldn't start or its server couldn't be left in good order. {@code fence-after-stop} exits with 0 if the server is fenced or
- * needn't be, otherwise with 1. {@code check} exits with 0 if nothing is missing, otherwise with 1. All exit with 2 for wrong
- * arguments or settings.
+ * The agent's entry point. Exits with 143 after a graceful stop on SIGTERM (the JVM's convention), and with 1 if it
+ * could not start or could not leave its server in a safe state. {@code fence-after-stop} exits with 0 if the server is
+ * fenced or needs no fence, otherwise with 1. {@code check} exits with 0 if it finds no problem, 8 for warnings and 9
+ * for critical problems. All exit with 2 for invalid arguments or settings.
  */
 public final class AgentMain {
     private static final String USAGE = """
@@ -36,7 +36,7 @@ public final class AgentMain {
 
     private AgentMain() {}
 
-    /** See the usage. */
+    /** Runs the agent; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
         Path file = null;
         boolean configCheck = false;
@@ -92,7 +92,7 @@ public final class AgentMain {
         }
     }
 
-    /** Reads each file, and looks at the host for each if asked to. Gives the exit code. */
+    /** Validates each settings file and, if requested, runs its preflight checks. Returns the exit code. */
     private static int check(SettingsFiles files, boolean preflight) {
         Map<Path, AgentSettings> accepted = new HashMap<>();
         List<Problem> problems = new ArrayList<>();
@@ -142,7 +142,7 @@ public final class AgentMain {
         return graceful;
     }
 
-    /** Fences all servers at once, and gives the worst exit code. */
+    /** Fences all servers in parallel and returns the highest exit code. */
     private static int fence(List<SettingsFiles> sources) {
         List<CompletableFuture<Integer>> exitCodes = new ArrayList<>();
         for (SettingsFiles files : sources) {
@@ -164,7 +164,7 @@ public final class AgentMain {
                 LoggerFactory.getLogger(StopHook.class).info("the server is left as it is: another agent manages it");
                 return 0;
             }
-            // Not closed: closing waits for threads, and this process ends now.
+            // The engine is not closed: that would wait for threads, and the process is about to exit.
             return StopHook.fence(
                             settings,
                             settings.server().open(),
@@ -198,7 +198,7 @@ public final class AgentMain {
         Logging.flush();
     }
 
-    /** Ends the process after a fault that leaves a server without an agent, so that the stop hook runs. */
+    /** Halts the process after an internal error that leaves a server without an agent, so that the stop hook runs. */
     static void fail(Thread thread, Throwable error) {
         LoggerFactory.getLogger(AgentMain.class)
                 .error("a fault in the agent itself, in thread {}: the process ends", thread.getName(), error);

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 
-/** The Prometheus metrics of an agent, made from the newest sighting at each request. Any thread. */
+/** The agent's Prometheus metrics, computed from the latest report on each scrape. Thread-safe. */
 final class AgentMetrics extends Collector {
     private static final List<String> LABELS = List.of("group", "member");
 

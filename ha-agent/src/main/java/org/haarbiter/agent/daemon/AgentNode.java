@@ -42,16 +42,19 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A whole agent in one object: engine, loop, and a link to every master. */
+/** A complete agent: the engine, the loop, and a connection to every master. */
 public final class AgentNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AgentNode.class);
 
     private static final int REBUILD_RETRY_MILLIS = 30_000;
 
-    /** One part in this many of a fence's time is kept for killing the server, if it isn't closed by then. */
+    /** The last 1/n of the fence budget is reserved for killing a server that is not yet fenced. */
     private static final int KILL_FRACTION = 5;
 
-    /** The least age at which a probe counts as stale. A short pause of the agent must not take a server out of a load balancer. */
+    /**
+     * The minimum age at which a probe counts as stale. A short agent pause must not remove a server from a load
+     * balancer.
+     */
     private static final int MIN_STALE_MILLIS = 2_000;
 
     private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
@@ -73,7 +76,7 @@ public final class AgentNode implements AutoCloseable {
     private final AdoptionMarker adoption;
     private final ExecutorService adoptionWriter = singleThread("agent-adoption");
 
-    // Only the loop's thread uses these.
+    // Confined to the loop thread.
     private final AgentCore core;
     private EpochStamp storedStamp;
     private boolean persistingEpoch;
@@ -81,12 +84,12 @@ public final class AgentNode implements AutoCloseable {
     private @Nullable Problem epochProblem;
 
     /**
-     * Starts at once.
+     * Creates and starts the agent.
      *
      * @param engine the engine, which is closed with this node
      * @param clientEvictionMillis see {@link AgentSettings#clientEvictionMillis}
-     * @param watchdog the service manager, which is told the agent's status
-     * @throws IOException if the state directory or the port for peers can't be used; the engine isn't closed then
+     * @param watchdog reports the agent's status to the service manager
+     * @throws IOException if the state directory or the peer port cannot be used; the engine is then not closed
      */
     public AgentNode(
             MemberIdentity identity,
@@ -161,7 +164,7 @@ public final class AgentNode implements AutoCloseable {
         } catch (IOException e) {
             linkLoop.close();
             if (handedOverNanos != Long.MIN_VALUE) {
-                // For the agent that gets further.
+                // Restore the lease for the next start attempt.
                 leaseHandover.write(now + handedOverNanos - Ticker.SYSTEM.nanos());
             }
             throw e;
@@ -207,18 +210,18 @@ public final class AgentNode implements AutoCloseable {
         });
     }
 
-    /** See {@link AgentCore#setLastRenewalBound}; the time is that of {@link Ticker#SYSTEM}. Any thread. */
+    /** See {@link AgentCore#setLastRenewalBound}; the time is from {@link Ticker#SYSTEM}. Thread-safe. */
     void setLastRenewalBound(long nanos) {
         loop.post(() -> core.setLastRenewalBound(nanos));
     }
 
-    /** The health answers for load balancers. */
+    /** The health checks for load balancers. */
     HealthChecks healthChecks(MemberIdentity identity, Timing timing) {
         int staleMillis = Math.max(MIN_STALE_MILLIS, 2 * timing.heartbeatTimeoutMillis() + timing.probeTimeoutMillis());
         return new HealthChecks(identity, loop::health, loop::hasLease, Ticker.SYSTEM, staleMillis);
     }
 
-    /** The link to the master that answered last. All links if that master is gone, or no master has answered. */
+    /** The link to the master that responded last; all links if that master is disconnected or none has responded. */
     private List<LinkClient> leaderLinks(@Nullable HostPort lastResponder) {
         for (LinkClient master : masters) {
             if (master.remote().equals(lastResponder) && master.connected()) {
@@ -244,7 +247,8 @@ public final class AgentNode implements AutoCloseable {
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
         if (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING) {
-            // Only at first: a node that is elected later must wait for its goal instead of fencing at once.
+            // Only on first contact: a node that is elected later must wait for its goal instead of fencing
+            // immediately.
             if (!serverSeen && engine.hasAdoptionMarker()) {
                 loop.post(() -> core.markPreviouslyAdopted(report.instance()));
             }
@@ -278,7 +282,7 @@ public final class AgentNode implements AutoCloseable {
     }
 
     private void onEpochPersisted(EpochStamp stamp, @Nullable Problem problem) {
-        // Where it failed the next heartbeat tries again.
+        // After a failure, the next heartbeat retries.
         persistingEpoch = false;
         if (problem == null) {
             storedStamp = stamp;
@@ -307,7 +311,7 @@ public final class AgentNode implements AutoCloseable {
     }
 
     private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
-        // Once in a while, for each other member: its agent is where its server is.
+        // Called periodically for each other member, whose agent runs on the same host as its server.
         peers.expect(server.host());
         return engine.checkConnectivity(server, timeout);
     }
@@ -351,7 +355,7 @@ public final class AgentNode implements AutoCloseable {
                 : report.withProblems(report.identity().attributeProblems(problems));
     }
 
-    /** The limits of the agent's port for peers, with its refusals. */
+    /** The peer listener's connection limits and rejection counts. */
     ConnectionLimits limits() {
         return peers.limits();
     }
@@ -366,11 +370,14 @@ public final class AgentNode implements AutoCloseable {
         return masters.stream().filter(LinkClient::connected).count();
     }
 
-    /** The listener for messages from masters and peers. A message that comes before the loop exists is dropped: it will be sent again. */
+    /**
+     * Receives messages from masters and peers. Messages that arrive before the loop exists are dropped; the sender
+     * repeats them.
+     */
     private static final class MasterListener implements LinkClientListener {
         volatile @Nullable AgentLoop loop;
 
-        /** The master that answered last, since only a leader answers. */
+        /** The master that responded last. Only a leader responds. */
         volatile @Nullable HostPort leader;
 
         @Override
@@ -414,10 +421,10 @@ public final class AgentNode implements AutoCloseable {
     }
 
     /**
-     * Ends its work in good order, before {@link #close}. A server that takes writes under a running lease goes on, and the lease is left for the next agent. Any other
-     * server is fenced first.
+     * Stops gracefully; call before {@link #close}. A writable server with a valid lease stays writable, and the lease
+     * is handed over to the next agent. Any other server is fenced first.
      *
-     * @return false if that wasn't possible: whoever started this process must then see to it that the server is fenced
+     * @return false on failure; the process's supervisor must then ensure that the server is fenced
      */
     boolean stopGracefully() {
 
@@ -434,7 +441,7 @@ public final class AgentNode implements AutoCloseable {
         return success;
     }
 
-    /** Leaves the server as it is. */
+    /** Releases all resources without changing the server. */
     @Override
     public void close() {
         loop.close();

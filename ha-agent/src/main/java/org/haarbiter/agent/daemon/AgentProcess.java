@@ -20,23 +20,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The agents of one process, one for each settings file. They share the JVM and the service manager, and no thread or connection.
+ * Runs the agents of one process, one per settings file. They share the JVM and the service manager, but no threads or
+ * connections.
  *
- * <p>With one file, systemd's watchdog guards the agent. With a directory it guards the process, and an agent that stands still is
- * dealt with here: killing the process would fence all servers.
+ * <p>With a single file, systemd's watchdog monitors the agent. With a directory it monitors only the process, and this
+ * class handles a hung agent, because killing the process would fence all servers.
  */
 final class AgentProcess {
     private static final Logger LOG = LoggerFactory.getLogger(AgentProcess.class);
     private static final long START_TICK_MILLIS = 10;
     private static final long TICK_MILLIS = 100;
 
-    /** The process is ready after this time even if an agent's start still hangs. It is a third of the unit's TimeoutStartSec. */
+    /**
+     * The process reports readiness after this time even if an agent's start is hung. One third of the unit's
+     * TimeoutStartSec.
+     */
     private static final long START_TIMEOUT_MILLIS = 20_000;
 
-    /** More than an agent takes to leave its server, or to give that up. */
+    /** Longer than an agent's own timeout for a graceful stop. */
     private static final long STOP_TIMEOUT_MILLIS = 6_000;
 
-    /** How long an agent that has left its server is given to free its ports. */
+    /** How long a stopped agent may take to release its ports. */
     private static final long CLOSE_TIMEOUT_MILLIS = 500;
 
     private final SettingsFiles files;
@@ -45,13 +49,13 @@ final class AgentProcess {
     private final Map<Path, AgentSupervisor> supervisors = new ConcurrentSkipListMap<>();
     private final AtomicBoolean reloadRequested = new AtomicBoolean();
 
-    /** Wakes the thread of {@link #run}. It has nothing to watch while the only agent runs. */
+    /** Wakes the thread of {@link #run}, which has nothing to monitor while a single agent is running. */
     private final Semaphore wakeups = new Semaphore(0);
 
-    /** The files that weren't taken, with their mistakes. Only the thread of {@link #run} uses it. */
+    /** The rejected files and their errors. Confined to the thread of {@link #run}. */
     private final Map<Path, String> rejected = new TreeMap<>();
 
-    /** Under the lock. */
+    /** Guarded by {@code this}. */
     private boolean stopping;
 
     AgentProcess(SettingsFiles files, SystemdUnit unit) {
@@ -60,16 +64,16 @@ final class AgentProcess {
         this.unit = unit;
     }
 
-    /** Has the files read again. Any thread. */
+    /** Requests a reload of the settings files. Thread-safe. */
     void reload() {
         reloadRequested.set(true);
         wakeups.release();
     }
 
     /**
-     * Starts the agents, and keeps them until the process ends.
+     * Starts the agents and supervises them until the process exits.
      *
-     * @throws SettingsException if no file is free of mistakes
+     * @throws SettingsException if no file is valid
      * @throws IOException if no agent could start
      */
     void run() throws IOException, InterruptedException {
@@ -126,7 +130,7 @@ final class AgentProcess {
         long readyCount =
                 supervisors.values().stream().filter(AgentSupervisor::isReady).count();
         if (multiServer || readyCount == 0) {
-            // The agents are watched from here, so the process is alive while this thread is.
+            // This thread monitors the agents, so the process is alive as long as this thread runs.
             unit.notifier().keepAlive(System.nanoTime());
         }
         long timeoutMillis = multiServer ? Math.max(0, unit.notifier().watchdogMillis() - TICK_MILLIS) : 0;
@@ -143,7 +147,7 @@ final class AgentProcess {
         }
     }
 
-    /** Starts, replaces and stops agents as the files say now. A file with a mistake changes nothing. */
+    /** Starts, replaces and stops agents to match the files. An invalid file changes nothing. */
     private synchronized void applyFiles(List<Path> paths) {
         if (stopping) {
             return;
@@ -175,7 +179,7 @@ final class AgentProcess {
             AgentSettings.read(file);
             return true;
         } catch (SettingsException e) {
-            // It is read again in a moment, and then the mistake is told.
+            // The error is reported when applyFile reads the file again.
             return false;
         }
     }
@@ -215,7 +219,9 @@ final class AgentProcess {
         }
     }
 
-    /** Completes when the agents that are stopping have ended, or soon anyway. A new file may be a renamed one. */
+    /**
+     * Completes when the stopping agents have terminated, or after a short timeout. A new file may be a renamed one.
+     */
     private CompletableFuture<?> pendingStops() {
         return CompletableFuture.allOf(supervisors.values().stream()
                         .filter(supervisor -> supervisor.desired() == null)
@@ -228,7 +234,7 @@ final class AgentProcess {
         try {
             return Files.getLastModifiedTime(file) + Files.readString(file);
         } catch (IOException e) {
-            // The reader of the settings says what is wrong with the file.
+            // The settings reader reports the error.
             return e.toString();
         }
     }
@@ -242,8 +248,8 @@ final class AgentProcess {
     }
 
     /**
-     * Stops all agents at once, in good order; false if a server couldn't be left so in time. Among many, one that hangs mustn't use
-     * up the leases that the others have left. Any thread.
+     * Stops all agents gracefully, in parallel; returns false if a server could not be left in a safe state in time.
+     * With several agents, a hung one must not use up the others' remaining leases. Thread-safe.
      */
     boolean stop() {
         unit.notifier().notifyStopping();

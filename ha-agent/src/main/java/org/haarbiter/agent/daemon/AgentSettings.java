@@ -14,17 +14,18 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All settings of an agent, from one file.
+ * An agent's settings, read from one file.
  *
- * @param identity the member that the agent speaks for
- * @param masters the address at which each master listens for agents
- * @param stateDirectory the directory in which the agent remembers the newest epoch
- * @param metrics the address at which Prometheus reads the agent's metrics; null for none
- * @param health the address at which load balancers ask for this server's health; null for none
- * @param timing the intervals and time limits; the same as the masters'
- * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica; 0 for never
- * @param server the server's engine, and how to reach the server
- * @param tls the TLS settings towards the masters; null for plain connections, only on loopback or a private network
+ * @param identity the member that the agent manages
+ * @param masters each master's listen address for agents
+ * @param stateDirectory where the agent persists the latest epoch
+ * @param metrics the listen address for Prometheus; null for none
+ * @param health the listen address for load balancer health checks; null for none
+ * @param timing the intervals and timeouts; the same as the masters'
+ * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica;
+ *     0 for never
+ * @param server the server's engine and connection settings
+ * @param tls the TLS settings for connections to the masters; null for plaintext, only on loopback or a private network
  */
 public record AgentSettings(
         MemberIdentity identity,
@@ -37,7 +38,7 @@ public record AgentSettings(
         EngineSettings server,
         @Nullable TlsSettings tls) {
 
-    /** A JVM caches a name for 30 s by default. The rest covers the DNS update, secondary servers and the TTL. */
+    /** A JVM caches DNS lookups for 30 s by default. The rest covers the DNS update, secondary servers and the TTL. */
     private static final int DEFAULT_CLIENT_EVICTION_MILLIS = 40_000;
 
     /** Copies the masters. */
@@ -48,7 +49,7 @@ public record AgentSettings(
     /**
      * Reads the file.
      *
-     * @throws SettingsException with every mistake
+     * @throws SettingsException listing every error
      */
     public static AgentSettings read(Path file) {
         return SettingsReader.file(file).read(AgentSettings::from);
@@ -63,8 +64,8 @@ public record AgentSettings(
         Path stateDirectory = root.path("state-directory");
         TlsSettings tlsSettings = TlsSettings.readForArbiter(tls, null);
         EngineKind kind = root.oneOf("engine", EngineKind.class);
-        // Before the server's: an engine's settings may refuse what stands in for a mistake, and nothing after them is
-        // looked at.
+        // Read these before the server section: an engine's settings may reject the placeholder for an invalid value,
+        // and no later key is then validated.
         MemberIdentity identity = new MemberIdentity(
                 group,
                 root.name("member"),

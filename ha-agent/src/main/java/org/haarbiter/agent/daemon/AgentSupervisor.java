@@ -11,18 +11,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One settings file's server, and a thread that keeps an agent with the wanted settings beside it. Starts and stops may hang on a
- * dead disk, so no server shares that thread with another. Any thread.
+ * Keeps an agent with the desired settings running for one server. Each supervisor has its own thread, because starts
+ * and stops may hang on a failed disk. Thread-safe.
  */
 final class AgentSupervisor {
     private static final Logger LOG = LoggerFactory.getLogger(AgentSupervisor.class);
     private static final long RETRY_SECONDS = 5;
 
-    /** Settings as they were read once. A file that is read again gives another object, and that restarts the agent. */
+    /** One read of a settings file. Compared by identity: a new instance restarts the agent. */
     static final class Version {
         final AgentSettings settings;
 
-        /** The file's time and text. */
+        /** The file's modification time and content. */
         final String fingerprint;
 
         Version(AgentSettings settings, String fingerprint) {
@@ -40,22 +40,22 @@ final class AgentSupervisor {
     private volatile @Nullable Version started;
     private volatile @Nullable Exception failure;
 
-    /** The settings by which the server is fenced if no agent comes up for it in time; null while nothing like that is awaited. */
+    /** The settings used to fence the server if no agent starts in time; null while no start is pending. */
     private volatile @Nullable AgentSettings unattendedSettings;
 
-    // Under the lock.
+    // Guarded by this.
     private @Nullable Version desired;
     private boolean stalled;
 
-    // Only the caller of watch uses these.
+    // Confined to the thread that calls checkLiveness.
     private long stalledMillis;
     private long unattendedMillis;
 
     /**
-     * Starts the thread.
+     * Starts the supervisor thread.
      *
-     * @param label begins its lines in the log; null if the process has no other server
-     * @param predecessors completes when agents that may hold this one's ports have ended
+     * @param label the prefix for its log lines; null if the process has no other server
+     * @param predecessors completes when the agents that may hold this one's ports have terminated
      */
     AgentSupervisor(
             Version initial,
@@ -68,7 +68,7 @@ final class AgentSupervisor {
         this.statusSink = statusSink;
         this.label = label;
         this.unattendedSettings = initial.settings;
-        // A first start shares the processors with all others, so it has twice the time.
+        // The first start competes for CPU with all other agents, so it gets twice the time.
         this.unattendedMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("serve", () -> {
             predecessors.join();
@@ -95,49 +95,52 @@ final class AgentSupervisor {
         thread.start();
     }
 
-    /** The settings that are wanted; null once the server is given up. */
+    /** The desired settings; null once the agent has been asked to stop permanently. */
     synchronized @Nullable Version desired() {
         return desired;
     }
 
-    /** Replaces the agent by one with these settings. Null stops it in good order, for good. */
+    /** Replaces the agent with one that uses these settings. Null stops it gracefully and permanently. */
     synchronized void setDesired(@Nullable Version version) {
         desired = version;
         notifyAll();
     }
 
-    /** Completes when the last agent has ended its work: true if the server was left in good order. */
+    /** Completes when the last agent has stopped: true if the server was left in a safe state. */
     CompletableFuture<Boolean> stopResult() {
         return stopResult;
     }
 
-    /** Completes when the last agent has freed its ports, too. */
+    /** Completes when the last agent has also released its ports. */
     CompletableFuture<Void> terminated() {
         return terminated;
     }
 
-    /** True while an agent runs that has looked at the server. */
+    /** True while an agent is running and has probed the server. */
     boolean isReady() {
         RunningAgent running = agent;
         return running != null && running.hasProbed();
     }
 
-    /** Why the last start failed; null if it didn't. */
+    /** Why the last start failed; null if it did not. */
     @Nullable
     Exception failure() {
         return failure;
     }
 
-    /** True if the agent that is wanted runs, and {@link #checkLiveness} has seen that. For the caller of watch. */
+    /**
+     * True if the desired agent is running and {@link #checkLiveness} has observed that. Call on the same thread as
+     * that method.
+     */
     boolean isStable() {
         return isReady() && started == desired() && unattendedMillis == 0;
     }
 
     /**
-     * Has the server fenced if its agent stands still, or if none has come up within half a lease. Counts calls, so a pause of the whole
-     * process is no standstill.
+     * Triggers a fence if the agent is hung, or if none has started within half a lease. Measures time by counting
+     * calls, so a pause of the entire process does not count as a hang.
      *
-     * @param timeoutMillis how long an agent's loop may stand still; 0 if that isn't watched here
+     * @param timeoutMillis how long an agent's loop may make no progress; 0 to disable that check
      */
     void checkLiveness(long elapsedMillis, long timeoutMillis) {
         RunningAgent running = agent;
@@ -168,7 +171,7 @@ final class AgentSupervisor {
             RunningAgent running = start(version);
             if (running == null) {
                 if (lastStarted == null && !EpochFile.exists(version.settings.stateDirectory())) {
-                    // It has never had a lease, and isn't ours to fence.
+                    // The server has never had a lease, so this agent must not fence it.
                     unattendedSettings = null;
                 }
                 retry(version, lastStarted);
@@ -188,7 +191,7 @@ final class AgentSupervisor {
             }
             running.close();
         }
-        // Given up between two agents: one before may have left a lease that nobody keeps.
+        // If stopped between two agents, the previous one may have left a lease that no agent enforces.
         stopResult.complete(lastStarted == null || unattendedSettings == null);
     }
 
@@ -218,7 +221,7 @@ final class AgentSupervisor {
         return agent;
     }
 
-    /** Goes back to the settings that worked, or else waits before the same are tried again. */
+    /** Reverts to the last working settings, or else waits before the same settings are retried. */
     private synchronized void retry(Version failed, @Nullable Version lastGood) throws InterruptedException {
         if (desired == failed && lastGood != null && lastGood != failed) {
             LOG.warn("the agent goes back to the settings that it had before");
@@ -228,7 +231,7 @@ final class AgentSupervisor {
         }
     }
 
-    /** Waits for other settings, or a standstill; true for the latter. */
+    /** Waits until the settings change or the agent stalls; returns true for a stall. */
     private synchronized boolean awaitChange(Version running) throws InterruptedException {
         stalled = false;
         while (desired == running && !stalled) {

@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the next agent which server process was known to hold everything it ever acknowledged. An agent that is restarted in the
- * middle of a switch must know no less than its predecessor. For the loop's thread.
+ * Persists which server process is known to have all data it ever acknowledged, so that an agent restarted during a
+ * switch does not lose that information. Confined to the loop thread.
  */
 final class CompletenessFile {
     private static final Logger LOG = LoggerFactory.getLogger(CompletenessFile.class);
@@ -20,7 +20,7 @@ final class CompletenessFile {
     private String saved = "";
 
     /**
-     * Keeps its file in the given directory.
+     * Uses a file in the given directory.
      *
      * @param directory the directory, which must exist
      */
@@ -28,7 +28,7 @@ final class CompletenessFile {
         this.file = directory.resolve("data-complete");
     }
 
-    /** Reads which server process had a whole history; empty if none is known. */
+    /** Reads which server process had complete data; empty if none is known. */
     String read() throws IOException {
         if (Files.exists(file)) {
             saved = Files.readString(file).strip();
@@ -51,7 +51,7 @@ final class CompletenessFile {
 
     private void write(String marker) {
         try {
-            // What was lost stays lost, also where the machine ends at this moment.
+            // Synced, so that a record of data loss survives a host crash.
             DurableFiles.replace(file, marker + "\n");
         } catch (IOException e) {
             LOG.warn(

@@ -21,8 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tries once in a while whether a replica beside this agent could follow each of the group's other servers, so that a wrong address, a
- * closed port or a changed password shows before a switch needs it. Has a thread of its own, since a trial may wait.
+ * Periodically checks whether the local server could replicate from each of the group's other servers, so that a wrong
+ * address, a closed port or a changed password is detected before a switch. Runs on its own thread, since a check may
+ * block.
  */
 final class ConnectivityChecker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectivityChecker.class);
@@ -30,17 +31,20 @@ final class ConnectivityChecker implements AutoCloseable {
     private static final long TICK_MILLIS = 1_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
-    /** The delay before the first trial. Servers start together, and a server that has only just started is in nobody's way yet. */
+    /**
+     * The delay before the first check. Servers start together, and one that has just started does not block anything
+     * yet.
+     */
     private static final long INITIAL_DELAY_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private static final long INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** The delay before a trial is repeated after its first failure, which may be chance. */
+    /** The retry delay after a first failure, which may be transient. */
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(4);
 
     private static final int TOLERATED_FAILURES = 1;
 
-    /** How long a source may send nothing before it counts as silent. It sends five heartbeats a second. */
+    /** How long a source may send nothing before it counts as stale. It sends five heartbeats per second. */
     private static final long SOURCE_TIMEOUT_MILLIS = 1_000;
 
     private record Check(HostPort server, long dueNanos, int failures) {}
@@ -53,18 +57,21 @@ final class ConnectivityChecker implements AutoCloseable {
 
     private volatile @Nullable HostPort staleSource;
 
-    /** The silent source at the previous turn, and for how many turns it has been silent. Only the trials' thread uses them. */
+    /**
+     * The stale source at the previous tick; {@code staleTicks} counts its consecutive ticks. Confined to the checker
+     * thread.
+     */
     private @Nullable HostPort previousStaleSource;
 
     private long staleTicks;
 
-    /** The trials, by member. Only the trials' thread uses the map. */
+    /** The checks, by member. Confined to the checker thread. */
     private final Map<String, Check> checks = new HashMap<>();
 
     /**
-     * Nothing is tried before {@link #start}.
+     * Creates the checker. No check runs before {@link #start}.
      *
-     * @param connector says, within a time limit, why a server can't be followed; null if it can be followed
+     * @param connector returns, within the timeout, why replication from a server would fail; null if it would work
      */
     ConnectivityChecker(BiFunction<HostPort, Duration, @Nullable ConnectivityFailure> connector, Ticker ticker) {
         this.connector = connector;
@@ -80,26 +87,26 @@ final class ConnectivityChecker implements AutoCloseable {
         scheduler.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    /** Takes the agent's accepted goal, which names the members to try. One thread at a time. */
+    /** Takes the members to check from the accepted goal. Must not be called concurrently. */
     void onGoal(Goal goal) {
         targets = goal.otherMembers();
     }
 
     /**
-     * Takes the replication status of a MySQL or MariaDB server. A source that falls silent is tried ahead of schedule, since a
-     * failover from an isolated primary waits for the result. Any thread.
+     * Processes the replication status of a MySQL or MariaDB server. A stale source is checked ahead of schedule, since
+     * a failover from an isolated primary waits for the result. Thread-safe.
      */
     void onReplicationStatus(ReplicationStatus status) {
         staleSource =
                 !status.receiving() || status.sourceLastSeenMillis() >= SOURCE_TIMEOUT_MILLIS ? status.source() : null;
     }
 
-    /** The members that can't be followed from here, by name, with the reason. Any thread. */
+    /** The members that the local server cannot replicate from, by name, with the reason. Thread-safe. */
     SortedMap<String, ConnectivityFailure> connectivityFailures() {
         return connectivityFailures;
     }
 
-    /** Tries the members whose trial is due. */
+    /** Runs the checks that are due. */
     void tick() {
         try {
             SortedMap<String, HostPort> members = targets;
@@ -108,7 +115,7 @@ final class ConnectivityChecker implements AutoCloseable {
             HostPort stale = staleSource;
             staleTicks = Objects.equals(stale, previousStaleSource) ? staleTicks + 1 : 1;
             previousStaleSource = stale;
-            // Once for each silence, and not for the short one of a switch.
+            // Check once per outage, and skip the brief interruption of a switch.
             HostPort urgent = staleTicks == 2 ? stale : null;
             members.forEach((member, server) -> {
                 Check last = checks.get(member);

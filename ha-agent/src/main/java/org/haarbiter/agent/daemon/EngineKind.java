@@ -7,14 +7,14 @@ import org.haarbiter.agent.engine.mysql.MysqlSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.common.settings.SettingsSection;
 
-/** The values of the setting {@code engine}. No other class outside an engine's package names that engine. */
+/** The values of the {@code engine} setting. No other class outside an engine's package refers to that engine. */
 enum EngineKind {
     MYSQL,
     MARIADB,
     REDIS,
     ELASTICSEARCH;
 
-    /** Has the engine read the section {@code server}. */
+    /** Reads the {@code server} section for this engine. */
     EngineSettings read(SettingsSection section, EngineContext context) {
         return switch (this) {
             case MYSQL -> new MysqlSettings.Mysql(MysqlSettings.read(section, context));

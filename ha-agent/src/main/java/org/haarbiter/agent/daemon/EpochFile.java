@@ -9,7 +9,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.EpochStamp;
 
-/** Remembers, over restarts of the agent, the newest epoch that its member was given, with its stamp. For one thread. */
+/** Persists the member's latest epoch and its stamp across agent restarts. Not thread-safe. */
 final class EpochFile {
     private static final String NAME = "epoch";
     private static final Pattern FORMAT =
@@ -17,7 +17,7 @@ final class EpochFile {
 
     private final Path file;
 
-    /** Makes the directory where it is missing. */
+    /** Creates the directory if it does not exist. */
     EpochFile(Path directory) throws IOException {
         Files.createDirectories(directory);
         this.file = directory.resolve(NAME);
@@ -42,14 +42,17 @@ final class EpochFile {
                 Objects.requireNonNullElse(fields.group(5), ""));
     }
 
-    /** Writes the stamp, and waits until it is on the disk. */
+    /** Writes the stamp and syncs it to disk. */
     void write(EpochStamp stamp) throws IOException {
         String line = stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " "
                 + Long.toHexString(stamp.groupId()) + " " + stamp.primary();
         DurableFiles.replace(file, line.strip() + "\n");
     }
 
-    /** True if an agent with this state directory has accepted an epoch, so that its server may hold a lease; also if that is unknown. */
+    /**
+     * True if an agent with this state directory has accepted an epoch, so that its server may hold a lease. Also true
+     * if that cannot be determined.
+     */
     static boolean exists(Path directory) {
         return !Files.notExists(directory.resolve(NAME));
     }

@@ -17,8 +17,8 @@ import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The answers to load balancers: whether this server may be sent writes, or reads. They come from the health that the agent's loop
- * has published, and from the clock. So an expired lease is seen at once, even if the loop stood still. Any thread.
+ * Health checks that tell load balancers whether this server may receive writes or reads. They use the health published
+ * by the agent loop and the clock, so an expired lease is detected immediately even if the loop is hung. Thread-safe.
  */
 public final class HealthChecks {
     private static final int OK = 200;
@@ -38,10 +38,10 @@ public final class HealthChecks {
     }
 
     /**
-     * An answer.
+     * A health check response.
      *
      * @param status the HTTP status
-     * @param body members of a JSON object: numbers, texts and nulls
+     * @param body the members of a JSON object: numbers, strings and nulls
      */
     public record Response(int status, Map<String, @Nullable Object> body) {
         /** Copies the body. */
@@ -66,11 +66,11 @@ public final class HealthChecks {
     private final long staleNanos;
 
     /**
-     * Creates the answers for one server.
+     * Creates the health checks for one server.
      *
-     * @param healthSupplier gives the health that the loop last saw; null before its first probe
-     * @param leaseValid tests whether the server may take writes under this epoch now
-     * @param staleMillis the age after which a probe counts for nothing
+     * @param healthSupplier supplies the loop's latest health; null before its first probe
+     * @param leaseValid tests whether the lease currently allows writes in an epoch
+     * @param staleMillis the age at which a probe is stale
      */
     public HealthChecks(
             MemberIdentity identity,
@@ -87,7 +87,7 @@ public final class HealthChecks {
 
     private static Map<String, Check> checks() {
         Map<String, Check> checks = new LinkedHashMap<>();
-        // What HAProxy asks where its configuration names no path.
+        // HAProxy's default path.
         checks.put("/", Check.PRIMARY);
         checks.put("/primary", Check.PRIMARY);
         checks.put("/read-write", Check.PRIMARY);
@@ -100,9 +100,9 @@ public final class HealthChecks {
     }
 
     /**
-     * The answer to a request.
+     * Responds to a request.
      *
-     * @param query the text behind the question mark, not decoded; null if there is none
+     * @param query the raw query string; null if there is none
      */
     public Response respond(String path, @Nullable String query) {
         Check check = CHECKS.get(path);
@@ -155,7 +155,7 @@ public final class HealthChecks {
     private Result evaluate(Check check, ServerHealth health, long maxLagMillis) {
         boolean forClients = check != Check.LIVENESS && check != Check.HEALTH;
         if (health.standby() && forClients) {
-            // Its goal is of the time when it spoke for the cluster.
+            // A standby agent's goal is stale: it dates from when the agent was active.
             return Result.fail("the agent beside the elected node speaks for the cluster");
         }
         if (check != Check.LIVENESS && health.state() != ServerState.RUNNING) {

@@ -10,25 +10,25 @@ import java.nio.file.Path;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 
 /**
- * Hands the lease on from an agent that stops in good order to the next agent. The lease's end is stored as the machine's uptime.
- * That is a monotonic clock that all processes share, and that goes on while the machine is suspended. For one thread.
+ * Hands over the lease from a gracefully stopping agent to the next one. The expiry is stored as system uptime, a
+ * monotonic clock that all processes share and that advances during suspend. Not thread-safe.
  */
 final class LeaseHandoverFile {
     private static final Path UPTIME = Path.of("/proc/uptime");
 
-    /** The uptime is told in hundredths of a second. */
+    /** The kernel reports uptime in hundredths of a second. */
     private static final long RESOLUTION_NANOS = 10_000_000;
 
     private final Path file;
     private final Clock uptime;
 
-    /** Nanoseconds since the machine's boot, suspended times among them. */
+    /** Nanoseconds since boot, including time spent suspended. */
     interface Clock {
         long nanos() throws IOException;
     }
 
     /**
-     * Keeps the lease's file in the given directory.
+     * Uses a file in the given directory.
      *
      * @param directory the directory, which must exist
      */
@@ -41,7 +41,9 @@ final class LeaseHandoverFile {
         this.uptime = uptime;
     }
 
-    /** Leaves the lease behind for the next agent. Needs no sync: the server that holds the lease doesn't outlive the machine either. */
+    /**
+     * Stores the lease for the next agent. No sync is needed: a host crash also stops the server that holds the lease.
+     */
     void write(long remainingNanos) throws IOException {
         String endUptime = (uptime.nanos() + remainingNanos - RESOLUTION_NANOS) + "\n";
         try (FileChannel channel = DurableFiles.recreate(file)) {
@@ -50,10 +52,10 @@ final class LeaseHandoverFile {
     }
 
     /**
-     * Takes over the lease that was left; it can be taken only once.
+     * Reads and deletes the stored lease.
      *
-     * @param maxLeaseNanos the longest possible lease; a longer lease is from another boot
-     * @return how long the lease still runs, 0 or less if it is over; {@link Long#MIN_VALUE} if none was left
+     * @param maxLeaseNanos the longest possible lease; a longer one is from another boot
+     * @return the remaining lease time, 0 or less if it has expired; {@link Long#MIN_VALUE} if none was stored
      */
     long consume(long maxLeaseNanos) throws IOException {
         if (!Files.exists(file)) {
@@ -65,7 +67,7 @@ final class LeaseHandoverFile {
             long remaining = Long.parseLong(text) - uptime.nanos();
             return remaining > maxLeaseNanos ? 0 : remaining;
         } catch (NumberFormatException e) {
-            // Half written: whoever wrote it held a permission that can't be told any more.
+            // Partially written: the previous agent held a lease whose expiry is unknown.
             return 0;
         }
     }

@@ -35,15 +35,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The links among the agents of one group. Every agent accepts links, and the primary's agent keeps a link open to each peer. So
- * nothing must be set up once the masters are gone. Confined to the thread of the agent's links.
+ * The links between the agents of one group. Every agent accepts links, and the primary's agent keeps one open to each
+ * peer, so no connection has to be set up when the masters become unreachable. Confined to the agent's link thread.
  */
 final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
 
     /**
-     * How long the list of peers must stay the same before the links follow it. The list changes with each switch, and nobody needs the
-     * links before a lease has run out. Opening and closing them must not take time from the switch.
+     * How long the peer list must be stable before the links are updated. The list changes with each switch, and the
+     * links are not needed until a lease expires. Opening and closing them must not slow down the switch.
      */
     private static final long DEBOUNCE_NANOS = 250_000_000L;
 
@@ -60,12 +60,13 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     private long desiredSinceNanos;
 
     /**
-     * Listens at once.
+     * Starts listening.
      *
      * @param group the group that these agents belong to
-     * @param requestHandler answers another agent's request; its second argument tests whether that agent is known to be at a given host
-     * @param responseHandler takes another agent's answer
-     * @throws IOException if the address can't be bound; the message names the address
+     * @param requestHandler handles another agent's request; its second argument tests whether that agent is known to
+     *     be at a given host
+     * @param responseHandler handles another agent's response
+     * @throws IOException if the address cannot be bound; the message includes the address
      */
     PeerLinks(
             String group,
@@ -87,7 +88,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         server.start();
     }
 
-    /** Keeps a link to exactly these peers, once the list has been the same for a moment. */
+    /** Maintains links to exactly these peers, once the list is stable. */
     @Override
     public void update(PeerList list) {
         long now = ticker.nanos();
@@ -126,8 +127,8 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     }
 
     /**
-     * Marks this host as that of another member's agent, so that strangers elsewhere can't keep that agent from asking. Any thread;
-     * blocks if the host is a name.
+     * Registers the host of another member's agent, so that unauthenticated clients on other hosts cannot block its
+     * requests. Thread-safe; blocks if the host name must be resolved.
      */
     void expect(String host) {
         try {
@@ -164,7 +165,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         server.close();
     }
 
-    /** The limits of the port for peers, with its refusals. */
+    /** The peer listener's connection limits and rejection counts. */
     ConnectionLimits limits() {
         return server.limits();
     }
@@ -192,7 +193,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         }
     }
 
-    /** The listener for the answers of one peer, which may answer only for itself. */
+    /** Receives one peer's responses. A peer may respond only for its own member. */
     private record ResponseListener(String member, Consumer<PeerLeaseResponse> responseHandler)
             implements LinkClientListener {
         @Override

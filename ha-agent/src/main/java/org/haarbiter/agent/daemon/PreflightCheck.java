@@ -27,9 +27,9 @@ import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks whether a host is ready for its agent. The check covers the server with its settings and the account's privileges, the
- * state directory, ports, masters and certificates. It changes nothing. If the agent runs, the server is left to it. Nobody needs
- * two agents on one server, and the running agent reports the same to the masters.
+ * Checks whether a host is ready for its agent: the server, its settings, the account's privileges, the state
+ * directory, ports, masters and certificates. Changes nothing. If the agent is already running, the server check is
+ * skipped, since that agent reports the same problems to the masters.
  */
 final class PreflightCheck {
     /** The name of this check on the command line. */
@@ -50,7 +50,7 @@ final class PreflightCheck {
     private static final long PROBE_INTERVAL_NANOS = 250_000_000;
 
     /**
-     * The result for one thing that was checked.
+     * The result of one check.
      *
      * @param problems empty if the check passed
      */
@@ -60,7 +60,7 @@ final class PreflightCheck {
             problems = List.copyOf(problems);
         }
 
-        /** One line that says whether the check passed. Informational problems do not fail it. */
+        /** A one-line pass or fail summary. Informational problems do not fail the check. */
         String summary() {
             return (exitCode(problems) == 0 ? "ok    " : "NOT   ") + subject;
         }
@@ -151,8 +151,8 @@ final class PreflightCheck {
     }
 
     /**
-     * True if the other process's path names the same file. A relative path counts from that process's directory. If that directory
-     * can't be seen, the file's name must do.
+     * True if the other process's path refers to the same file. A relative path is resolved against that process's
+     * working directory. If that directory is not readable, only the file names are compared.
      */
     private static boolean isSameFile(long pid, Path configPath, Path file) {
         Path cwd = Path.of("/proc", Long.toString(pid), "cwd");
@@ -163,7 +163,7 @@ final class PreflightCheck {
         }
     }
 
-    /** Checks what the server itself lacks; the last probe counts. */
+    /** Checks the server, using the result of the last probe. */
     static Result checkServer(Engine engine) {
         Observation observation = engine.observe(PROBE_TIMEOUT);
         // Do not stop at the first problem: the slower checks may find more.
@@ -223,7 +223,7 @@ final class PreflightCheck {
         try (ServerSocket socket = new ServerSocket()) {
             socket.bind(new InetSocketAddress(address.host(), address.port()));
         } catch (IOException e) {
-            // By a running agent, most likely: then it listens.
+            // The port is most likely bound by a running agent, which accepts connections.
             inUse = isListening(address);
             if (!inUse) {
                 problems.add(Problem.critical(

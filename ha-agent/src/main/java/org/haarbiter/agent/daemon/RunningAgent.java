@@ -25,11 +25,17 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The agent of one server as its settings describe it: the node and its ports. For one thread, but for {@link #watchdog}. */
+/**
+ * One server's agent, built from its settings: the node and its listeners. Not thread-safe, except for
+ * {@link #watchdog}.
+ */
 final class RunningAgent {
     private static final Logger LOG = LoggerFactory.getLogger(RunningAgent.class);
 
-    /** The largest burst of requests from one address. Several load balancers behind one address ask every second or so. */
+    /**
+     * The maximum request burst from one address. Several load balancers behind one address may each poll about once
+     * per second.
+     */
     private static final int REQUEST_BURST = 1_000;
 
     private static final int REQUESTS_PER_SECOND = 200;
@@ -41,10 +47,11 @@ final class RunningAgent {
     private final List<StatusListener> listeners = new ArrayList<>();
 
     /**
-     * Starts at once.
+     * Creates and starts the agent.
      *
-     * @throws IOException if another agent manages the server, or a port or the state directory can't be used; nothing of the agent is left then
-     * @throws SettingsException if a certificate can't be used
+     * @throws IOException if another agent manages the server, or a port or the state directory cannot be used; all
+     *     resources are then released
+     * @throws SettingsException if a certificate cannot be used
      */
     RunningAgent(AgentSettings settings, SystemdUnit unit, Consumer<String> statusSink) throws IOException {
         this.settings = settings;
@@ -93,8 +100,8 @@ final class RunningAgent {
     }
 
     /**
-     * The masters take a new agent beside the same server process for a restart. The displaced agent would keep its last goal, and make a
-     * former primary writable again.
+     * Prevents a second agent for the same server. The masters would treat it as an agent restart, while the displaced
+     * agent would keep its last goal and make a former primary writable again.
      */
     private static HostLock acquireLock(AgentSettings settings) throws IOException {
         HostLock lock = HostLock.tryAcquire(lockName(settings));
@@ -149,28 +156,28 @@ final class RunningAgent {
         return watchdog;
     }
 
-    /** True once the server was looked at. Any thread. */
+    /** True once the server has been probed. Thread-safe. */
     boolean hasProbed() {
         return node.loop().hasProbed();
     }
 
-    /** Ends its work in good order, as {@link AgentNode#stopGracefully} says; false if the server must be fenced by somebody else. */
+    /** See {@link AgentNode#stopGracefully}; returns false if the caller must fence the server. */
     boolean stopGracefully() {
         return node.stopGracefully();
     }
 
-    /** Frees its threads and ports. Waits for as long as its loop stands still. */
+    /** Releases the agent's threads and ports. Blocks while its loop is hung. */
     void close() {
         node.close();
         listeners.forEach(StatusListener::close);
         lock.close();
     }
 
-    /** Does for an agent that stands still what systemd does for a process: ends its work, and runs the stop hook. */
+    /** Handles a hung agent as systemd handles a hung process: stops it and runs the stop hook. */
     void abandon() throws InterruptedException {
         node.loop().close();
         StopHook.fenceAndClose(settings);
-        // Unlike a process, a thread can't be killed: its last command may have opened the server since.
+        // Unlike a process, a thread cannot be killed, so its last command may have enabled writes since.
         node.loop().awaitCommand();
         StopHook.fenceAndClose(settings);
     }

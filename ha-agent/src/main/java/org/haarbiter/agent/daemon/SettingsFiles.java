@@ -16,14 +16,15 @@ import org.jspecify.annotations.Nullable;
  * @param path the file or the directory
  */
 record SettingsFiles(Path path) {
-    /** The launcher's heap holds so many agents. */
+    /** The number of agents that fit in the launcher's heap. */
     static final int MAX_SERVERS = 64;
 
     private static final String EXTENSION = ".yaml";
 
     /**
-     * The settings that {@code --config} means, and then the directory NAME.d if it exists beside NAME.yaml. The directory stands in for a
-     * missing file, so that one unit serves both. A process that runs may have been started with either.
+     * Returns the settings selected by {@code --config}, followed by the directory NAME.d if it exists next to
+     * NAME.yaml. The directory replaces a missing file, so that one unit supports both. A running process may have been
+     * started with either.
      */
     static List<SettingsFiles> of(Path configPath) {
         SettingsFiles directory = new SettingsFiles(fallbackDirectory(configPath));
@@ -33,26 +34,26 @@ record SettingsFiles(Path path) {
         return Files.exists(configPath) ? List.of(new SettingsFiles(configPath), directory) : List.of(directory);
     }
 
-    /** The directory that may stand in for this file. */
+    /** The directory that is used if this file does not exist. */
     static Path fallbackDirectory(Path file) {
         return file.resolveSibling(name(file) + ".d");
     }
 
-    /** True if the process may serve several servers. */
+    /** True if the process may manage several servers. */
     boolean isDirectory() {
         return Files.isDirectory(path);
     }
 
-    /** A server's name in the log: its file's, without the ending. */
+    /** The server's name in the log: the file name without its extension. */
     static String name(Path file) {
         String name = String.valueOf(file.getFileName());
         return name.endsWith(EXTENSION) ? name.substring(0, name.length() - EXTENSION.length()) : name;
     }
 
     /**
-     * The servers' files as they are now, by name. Hidden files and subdirectories are left out.
+     * Lists the current settings files, sorted by name. Skips hidden files and subdirectories.
      *
-     * @throws SettingsException if the directory can't be read
+     * @throws SettingsException if the directory cannot be read
      */
     List<Path> list() {
         if (!isDirectory()) {
@@ -71,7 +72,7 @@ record SettingsFiles(Path path) {
     }
 
     /**
-     * The same as {@link #list}.
+     * Like {@link #list}, but requires at least one file.
      *
      * @throws SettingsException also if there is no file
      */
@@ -85,9 +86,10 @@ record SettingsFiles(Path path) {
     }
 
     /**
-     * Refuses a server that can't be served beside the others.
+     * Rejects a server that cannot be managed in the same process as the others.
      *
-     * @throws SettingsException if the process is full, or the settings share what only one agent can have
+     * @throws SettingsException if the process is at its server limit, or the settings share an address or state
+     *     directory with another agent
      */
     static void checkConflicts(Path file, AgentSettings settings, Map<Path, AgentSettings> others) {
         if (others.size() >= MAX_SERVERS) {

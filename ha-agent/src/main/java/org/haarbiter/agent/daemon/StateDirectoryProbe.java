@@ -36,7 +36,7 @@ final class StateDirectoryProbe implements AutoCloseable {
     private volatile @Nullable Long writingSinceNanos;
     private volatile @Nullable Problem failure;
 
-    /** Writes nothing before {@link #start}. */
+    /** Creates the probe. No write occurs before {@link #start}. */
     StateDirectoryProbe(Path directory, ProbeWriter writer, Duration interval, Ticker ticker) {
         this.directory = directory;
         this.writer = writer;

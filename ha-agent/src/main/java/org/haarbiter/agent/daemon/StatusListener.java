@@ -15,7 +15,10 @@ import org.haarbiter.common.time.Ticker;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A port with pages of the agent that any client may read, within a rate limit. The agent's own thread is never asked. */
+/**
+ * A rate-limited, unauthenticated HTTP listener for the agent's status pages. Requests never use the agent loop's
+ * thread.
+ */
 final class StatusListener implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StatusListener.class);
     private static final int THREADS = 2;
@@ -29,14 +32,14 @@ final class StatusListener implements AutoCloseable {
     private final HttpListener listener;
 
     /**
-     * Listens at once.
+     * Starts listening.
      *
-     * @param name the port's name in the log and in metrics
-     * @param address the address to listen on; port 0 takes any free port
-     * @param burst the largest burst of requests from one address; 1 or more
-     * @param perSecond the number of further requests that an address may make each second; 1 or more
-     * @param handler makes the page for a URI; called on any thread
-     * @throws IOException if the address can't be bound; the message names the address
+     * @param name the listener's name in the log and in metrics
+     * @param address the address to listen on; port 0 selects any free port
+     * @param burst the maximum request burst from one address; 1 or more
+     * @param perSecond the sustained request rate per address; 1 or more
+     * @param handler builds the response for a URI; called on any thread
+     * @throws IOException if the address cannot be bound; the message includes the address
      */
     StatusListener(String name, InetSocketAddress address, int burst, int perSecond, Function<URI, Reply> handler)
             throws IOException {
@@ -54,12 +57,12 @@ final class StatusListener implements AutoCloseable {
         }
     }
 
-    /** The port it listens on. */
+    /** The bound port. */
     int listener() {
         return listener.port();
     }
 
-    /** The port's limits, with its refusals, for metrics. */
+    /** The listener's connection limits and rejection counts, for metrics. */
     ConnectionLimits limits() {
         return listener.limits();
     }

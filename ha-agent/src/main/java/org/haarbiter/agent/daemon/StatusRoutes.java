@@ -10,11 +10,11 @@ import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.MetricsText;
 import org.jspecify.annotations.Nullable;
 
-/** The pages that the agent's open ports show. For any thread. */
+/** The request handlers of the agent's status listeners. Thread-safe. */
 final class StatusRoutes {
     private StatusRoutes() {}
 
-    /** The health page for load balancers: a status, and a JSON object that says why. */
+    /** The health handler for load balancers. Returns a status code and a JSON object with the reason. */
     static Function<URI, Reply> health(HealthChecks checks) {
         return uri -> {
             HealthChecks.Response response = checks.respond(uri.getPath(), uri.getRawQuery());
@@ -22,7 +22,9 @@ final class StatusRoutes {
         };
     }
 
-    /** Writes a JSON object of numbers, texts and nulls. Jackson's mapper would take 4 MB of each agent's memory for this. */
+    /**
+     * Serializes a JSON object of numbers, strings and nulls. Jackson's mapper would add 4 MB to each agent's memory.
+     */
     private static String json(Map<String, @Nullable Object> members) {
         StringJoiner object = new StringJoiner(",", "{", "}");
         members.forEach((name, value) ->
@@ -34,7 +36,7 @@ final class StatusRoutes {
         return '"' + new String(JsonStringEncoder.getInstance().quoteAsString(text)) + '"';
     }
 
-    /** The metrics page for Prometheus, at whatever path it asks for. */
+    /** The Prometheus metrics handler, for any path. */
     static Function<URI, Reply> metrics(CollectorRegistry registry) {
         return uri -> new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(registry));
     }

@@ -15,39 +15,42 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The hook that systemd runs when the agent has ended, in whatever way: ExecStopPost in {@code conf/systemd/ha-agent@.service}.
- * Nobody keeps the server's lease any more, so the hook fences the server. It doesn't if the agent stopped in good order, or if the
- * server is a working replica. The next agent opens the server again if it still may.
+ * The hook that systemd runs after any exit of the agent: ExecStopPost in {@code conf/systemd/ha-agent@.service}. No
+ * agent enforces the lease any more, so the hook fences the server, unless the agent stopped gracefully or the server
+ * is a running replica. The next agent enables writes again if it gets a lease.
  */
 final class StopHook {
-    /** The first argument of ha-agent. */
+    /** The ha-agent subcommand that runs this hook. */
     static final String COMMAND = "fence-after-stop";
 
     private static final Logger LOG = LoggerFactory.getLogger(StopHook.class);
     private static final long RETRY_NANOS = 20_000_000;
 
     /**
-     * The time that a slow server gets to close. Added to the time in which systemd notices a stalled agent, it is less than the masters
-     * wait.
+     * The grace period for fencing a slow server. Added to systemd's time to detect a stalled agent, it is less than
+     * the masters' wait.
      */
     private static final long FENCE_GRACE_NANOS = 1_000_000_000;
 
     /**
-     * One part in this many of the time limit is spent on a server that isn't there at all. Such a server has no process that could write, and the next agent waits for this
-     * hook.
+     * Only 1/n of the timeout is spent on an absent server. It has no process that could write, and the next agent
+     * waits for this hook.
      */
     private static final int ABSENT_FRACTION = 10;
 
-    /** The time limit: longer than a server takes to come up, or to be freed from memory. */
+    /** Longer than a server takes to start, or to release its memory on exit. */
     static final Duration TIMEOUT = Duration.ofSeconds(20);
 
-    /** The time limit among other servers. They stay fenced until the hook ends, and the next agent goes on where it gave up. */
+    /**
+     * The timeout in a multi-server process. The other servers stay fenced until the hook exits, and the next agent
+     * completes any unfinished fence.
+     */
     static final Duration MULTI_SERVER_TIMEOUT = Duration.ofSeconds(2);
 
     private StopHook() {}
 
     /**
-     * Fences the server of these settings if it must be fenced. A server that was never adopted is left as it is.
+     * Fences the configured server if necessary. A server that was never adopted is left unchanged.
      *
      * @return false if the server must be fenced and may still accept writes
      */
@@ -63,7 +66,10 @@ final class StopHook {
                 timeout);
     }
 
-    /** True if these settings are those of a second agent, which has never managed the server and was kept from starting by the first. */
+    /**
+     * True if these settings belong to a second agent, which never managed the server and could not start because the
+     * first is running.
+     */
     static boolean isManagedByAnotherAgent(AgentSettings settings) {
         if (EpochFile.exists(settings.stateDirectory())) {
             return false;
@@ -86,7 +92,9 @@ final class StopHook {
                         settings.identity().group(), settings.identity().member(), engine.dataDirectory());
     }
 
-    /** The same with an engine of its own, in a process that goes on. The log says how it went. */
+    /**
+     * Fences the server using a temporary engine, for callers whose process keeps running. The outcome is only logged.
+     */
     static void fenceAndClose(AgentSettings settings) {
         try (Engine engine = settings.server().open()) {
             fence(settings, engine, TIMEOUT);
@@ -94,9 +102,9 @@ final class StopHook {
     }
 
     /**
-     * Whether the agent stopped in good order, by what systemd tells a hook (systemd.exec(5), SERVICE_RESULT).
+     * Determines from SERVICE_RESULT (see systemd.exec(5)) whether the agent stopped gracefully.
      *
-     * @return true where the server shall be left as it is; null where systemd told nothing
+     * @return true if the server should be left unchanged; null if the variable is not set
      */
     static @Nullable Boolean wasCleanStop(Map<String, String> environment) {
         String result = environment.get("SERVICE_RESULT");
@@ -106,7 +114,7 @@ final class StopHook {
         return result.equals("success");
     }
 
-    /** How the agent ended, for the log. */
+    /** Describes the agent's exit for the log. */
     static String describeExit(Map<String, String> environment) {
         return "result " + environment.getOrDefault("SERVICE_RESULT", "?") + ", "
                 + environment.getOrDefault("EXIT_CODE", "?") + " "
@@ -114,12 +122,12 @@ final class StopHook {
     }
 
     /**
-     * Fences the server if it must be fenced.
+     * Fences the server if necessary.
      *
-     * @param probeTimeout the longest a probe of the server may take
-     * @param fenceTimeout the longest a fence may take
-     * @param timeout how long the hook goes on trying
-     * @return whether it is sure now that the server takes no writes
+     * @param probeTimeout the timeout for one probe
+     * @param fenceTimeout the timeout for one fence attempt
+     * @param timeout how long the hook keeps retrying
+     * @return true if the server is known not to accept writes
      */
     static boolean fence(Engine engine, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
         long start = System.nanoTime();
@@ -137,7 +145,7 @@ final class StopHook {
             }
             boolean readOnly = !observation.writable() && observation.state() == ServerState.RUNNING;
             if (readOnly && observation.receiving()) {
-                // One that is being promoted has had its input cut.
+                // It is not being promoted: a promotion stops the receiver first.
                 LOG.info("the server is left as it is: it refuses writes and receives from {}", observation.source());
                 return true;
             }
@@ -177,8 +185,8 @@ final class StopHook {
     }
 
     /**
-     * True if the server needn't be killed for being slow to close. No client hears of its writes once its replicas are sealed, and no
-     * member is promoted before that.
+     * True if a server that is slow to fence need not be killed. It acknowledges no write once its replicas are sealed,
+     * and no member is promoted before that.
      */
     private static boolean allowsSlowFence(Engine engine, Observation observation) {
         return observation.requiredAcks() > 0
@@ -186,8 +194,8 @@ final class StopHook {
     }
 
     /**
-     * Seals the server. Its source may be gone for good, or be a primary again some day. Nobody counts on what a server without an agent
-     * acknowledges to that source.
+     * Seals the server. Its source may be gone permanently, or may become a primary again. Acks from a server without
+     * an agent must not be relied on.
      */
     private static void seal(Engine engine, Duration timeout) {
         try {

@@ -10,9 +10,9 @@ import org.haarbiter.common.systemd.SystemdNotifier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The service manager that this process runs under, and what it would do if the process ended. For the latter this class asks
- * systemd itself, which knows the unit as it is in force, with all its drop-ins. The unit's main process must be this process. A
- * variable that a unit sets wouldn't do: it would still be there when the hook is not. Any thread.
+ * The systemd unit that this process runs in, and its stop hook. The hook is queried from systemd, which knows the
+ * effective unit including drop-ins; an environment variable could remain set after the hook was removed. This process
+ * must be the unit's main process. Thread-safe.
  */
 final class SystemdUnit {
     /** The environment variable that names the unit. The unit sets it with {@code Environment=HA_AGENT_UNIT=%n}. */
@@ -23,9 +23,9 @@ final class SystemdUnit {
     private static final int MAX_OUTPUT_BYTES = 64 * 1024;
 
     /**
-     * What systemd said of the stop hook.
+     * The result of querying systemd for the stop hook.
      *
-     * @param problem why the hook doesn't count; null if it does
+     * @param problem why the hook is ineffective; null if it is effective
      */
     record HookStatus(@Nullable String problem) {}
 
@@ -47,9 +47,9 @@ final class SystemdUnit {
     }
 
     /**
-     * The unit that the environment names. Begins to ask each minute what its manager would do.
+     * Returns the unit named in the environment, and starts polling its stop hook every minute.
      *
-     * @param settings the settings as they were given to this process; the hook must have been given the same
+     * @param settings the settings path passed to this process; the hook must use the same path
      */
     static SystemdUnit of(Map<String, String> environment, long pid, Path settings) {
         SystemdUnit unit = new SystemdUnit(
@@ -66,7 +66,7 @@ final class SystemdUnit {
         return notifier;
     }
 
-    /** Null until systemd was asked, and without a service manager. */
+    /** Null before the first query, and without a service manager. */
     @Nullable
     HookStatus hook() {
         return hook;
@@ -79,7 +79,7 @@ final class SystemdUnit {
         }
     }
 
-    /** Asks systemd for the stop hook. The result is null if the hook is there, otherwise a sentence. */
+    /** Queries systemd for the stop hook. Returns null if it is configured, otherwise the problem. */
     private @Nullable String queryHook() {
         if (unit.isEmpty()) {
             return "its unit isn't known (must have Environment=" + UNIT_VARIABLE + "=%n)";
@@ -90,7 +90,7 @@ final class SystemdUnit {
                     .redirectErrorStream(true)
                     .start();
             process.getOutputStream().close();
-            // A killed systemctl ends the reading, too.
+            // Killing systemctl also unblocks the read.
             Process systemctl = process;
             process.onExit()
                     .orTimeout(QUERY_TIMEOUT_SECONDS, TimeUnit.SECONDS)
@@ -112,7 +112,9 @@ final class SystemdUnit {
         }
     }
 
-    /** The reason why the stop hook doesn't count, from what systemctl shows of the unit. Null if the hook is there, and for this agent. */
+    /**
+     * Why the stop hook is ineffective, given the output of systemctl show; null if it is configured for this agent.
+     */
     static @Nullable String hookProblem(String output, long pid, Path settings) {
         boolean isMainProcess = false;
         boolean hasHook = false;

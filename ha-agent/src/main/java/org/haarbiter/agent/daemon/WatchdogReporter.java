@@ -11,14 +11,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One agent's side of its {@link SystemdUnit}: what it tells the service manager, and how its server is guarded. Any thread.
+ * Reports one agent's liveness and status to its {@link SystemdUnit}, and determines how the watchdog protects its
+ * server. Thread-safe.
  */
 public final class WatchdogReporter {
     private static final Logger LOG = LoggerFactory.getLogger(WatchdogReporter.class);
 
     /**
-     * The time from the watchdog's verdict until the server is fenced, in ms. It covers a kill, a Java start, a login and a fence, on a
-     * busy machine.
+     * The time from a watchdog timeout until the server is fenced, in ms. Covers a kill, a JVM start, a login and a
+     * fence on a busy host.
      */
     static final int HOOK_MILLIS = 1_000;
 
@@ -29,47 +30,47 @@ public final class WatchdogReporter {
     private volatile long progressNanos;
     private volatile SystemdUnit.@Nullable HookStatus loggedHook;
 
-    /** The status goes to whoever speaks for the whole process. */
+    /** The status goes to {@code statusSink}, whose owner reports for the entire process. */
     WatchdogReporter(SystemdUnit unit, Timing timing, Consumer<String> statusSink) {
         this.unit = unit;
         this.timing = timing;
         this.statusSink = statusSink;
     }
 
-    /** The supervision of an agent without a service manager. */
+    /** A reporter for an agent without a service manager. */
     public static WatchdogReporter none() {
         return new WatchdogReporter(SystemdUnit.none(), Timing.Profile.NORMAL.timing(), message -> {});
     }
 
-    /** Reports the agent's status in one sentence, which is made only if there is a service manager. */
+    /** Reports the agent's status in one sentence. The supplier is called only if there is a service manager. */
     void reportStatus(Supplier<String> message) {
         if (unit.notifier().isEnabled()) {
             statusSink.accept(message.get());
         }
     }
 
-    /** Notes that the agent's loop has done its work. */
+    /** Records that the agent loop has made progress. */
     void recordProgress(long nowNanos) {
         progressNanos = nowNanos;
         progressed.set(true);
         unit.notifier().keepAlive(nowNanos);
     }
 
-    /** True if the loop has done its work since this was last asked. */
+    /** True if the loop has made progress since the previous call. */
     boolean pollProgress() {
         return progressed.getAndSet(false);
     }
 
-    /** The time when the next {@link #progressed} is needed; {@link Long#MAX_VALUE} if none is, or if it is overdue. */
+    /** When {@link #recordProgress} is next due; {@link Long#MAX_VALUE} if it is not needed or is overdue. */
     long dueNanos(long nowNanos) {
         long keepAliveDue = unit.notifier().dueNanos(nowNanos);
-        // Another agent of this process may have fed the watchdog. This one must show its own life as well.
+        // Another agent in this process may have sent the keep-alive, but this one must show progress too.
         long progressDue =
                 progressNanos + TimeUnit.MILLISECONDS.toNanos(unit.notifier().watchdogMillis()) / 2;
         return progressDue - nowNanos > 0 ? Math.min(keepAliveDue, progressDue) : keepAliveDue;
     }
 
-    /** The guard of the server, as far as there is evidence of it. Logs it when it has changed. */
+    /** The verified watchdog protection of the server. Logs any change. */
     WatchdogStatus status() {
         SystemdUnit.HookStatus hook = unit.hook();
         if (hook == null) {
@@ -89,7 +90,7 @@ public final class WatchdogReporter {
         return status;
     }
 
-    /** The guard that results from the watchdog's time and the stop hook. */
+    /** The protection that results from the watchdog timeout and the stop hook. */
     static WatchdogStatus status(long watchdogMillis, boolean hook, Timing timing) {
         if (watchdogMillis == 0 || !hook) {
             return new WatchdogStatus(
@@ -103,13 +104,13 @@ public final class WatchdogReporter {
         if (withinMillis <= timing.fenceBudgetMillis()) {
             kind = WatchdogStatus.Kind.ALWAYS;
         } else if (timing.heartbeatIntervalMillis() + withinMillis <= timing.leaseMillis()) {
-            // Masters count a lease from the last heartbeat, which may be older than the last sign of life.
+            // Masters count a lease from the last heartbeat, which may precede the last keep-alive.
             kind = WatchdogStatus.Kind.IN_TIME;
         }
         return new WatchdogStatus(kind, (int) Math.min(withinMillis, Integer.MAX_VALUE));
     }
 
-    /** The sentence that an agent logs at its start about how its server is guarded. */
+    /** The startup log message that describes the server's watchdog protection. */
     static String message(WatchdogStatus status, long watchdogMillis, @Nullable String hookProblem, Timing timing) {
         String fenced = "if this agent ends or stands still its server is fenced within " + status.withinMillis()
                 + " ms (watchdog " + watchdogMillis + ", hook " + HOOK_MILLIS + ")";

@@ -8,11 +8,11 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Warns of the expiry of a server's certificate. Existing connections go on after the expiry. So nobody would notice it before a
- * switch, when all clients and replicas connect anew.
+ * Warns before a server's certificate expires. Existing connections survive the expiry, so it would otherwise go
+ * unnoticed until a switch, when all clients and replicas reconnect.
  */
 public final class CertificateExpiry {
-    /** The warning period before the expiry. The alert on the certificates of masters and agents looks ahead just as far. */
+    /** Matches the alert on master and agent certificates. */
     private static final Duration WARNING_PERIOD = Duration.ofDays(14);
 
     private CertificateExpiry() {}
@@ -20,7 +20,7 @@ public final class CertificateExpiry {
     /**
      * Checks the expiry date.
      *
-     * @param expiresAt when the certificate ends; null where the server has none
+     * @param expiresAt when the certificate expires; null if the server has none
      * @param remedy how to renew the certificate, as a complete sentence
      * @return null if the certificate does not expire soon
      */

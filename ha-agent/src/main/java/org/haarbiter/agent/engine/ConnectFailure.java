@@ -7,14 +7,14 @@ import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import org.haarbiter.common.model.HostPort;
 
-/** Why there is no connection to another member's server, in an operator's words. */
+/** Builds operator messages for failed connections to another member's server. */
 public final class ConnectFailure {
     private ConnectFailure() {}
 
     /**
-     * A sentence with what to do.
+     * Returns the cause and the remedy.
      *
-     * @param listenSettings the server's settings that say where it listens
+     * @param listenSettings the names of the server settings that determine its listen address
      */
     public static String message(HostPort server, IOException e, String listenSettings) {
         if (e instanceof UnknownHostException) {

@@ -10,102 +10,107 @@ import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One database server as its agent handles it. Every command is idempotent: asked for twice, it finds its work done.
+ * The agent's interface to one database server. Every command is idempotent.
  *
- * <p>Threads: {@link #observe} is called by one thread, the commands by another, and {@link #fence} by a third, at any
- * moment, also while a command is under way; it must not wait for that command. A command keeps to its time limit
- * within a few milliseconds and throws {@link EngineException} when it runs out; the goal stands, so it is asked again.
+ * <p>Threading: one thread calls {@link #observe}, another the commands, and a third {@link #fence}. A fence may be
+ * called at any time and must not wait for a running command. A command honours its timeout to within a few
+ * milliseconds and then throws {@link EngineException}; the agent retries it while the goal is unchanged.
  */
 public interface Engine extends AutoCloseable {
 
-    /** The traits that rules and agent may know of the engine without knowing its name; constant. */
+    /** The constant properties that the rules and the agent may use without knowing the engine's name. */
     EngineCapabilities capabilities();
 
     /**
-     * Looks at the server. A condition of the server is an answer, not an exception: dead, hung, refusing, starting and
-     * "can't tell" are {@link Observation#state()}s with a sentence.
+     * Probes the server. Server conditions are results, not exceptions: dead, hung, rejecting, starting and unknown are
+     * returned as {@link Observation#state()} with a detail message.
      */
     Observation observe(Duration timeout);
 
     /**
-     * Has {@code listener} called at the first sign that the process ends, from any thread, within milliseconds and once
-     * for each process. Called once, before the first {@link #observe}.
+     * Registers a listener that is called once per process, from any thread, within milliseconds of the first sign of
+     * its exit. Called once, before the first {@link #observe}.
      */
     void onExit(ExitListener listener);
 
-    /** The server's data directory as the agent reaches it; null if the agent keeps no files there. Any thread; does not block. */
+    /**
+     * The path of the server's data directory as seen by the agent; null if the agent keeps no files there.
+     * Thread-safe; does not block.
+     */
     default @Nullable Path dataDirectory() {
         return null;
     }
 
     /**
-     * True if the last probe showed that an agent has managed the server since it started. For engines without a {@link #dataDirectory},
-     * which keep this evidence in the server. Any thread; does not block.
+     * True if the last probe showed that an agent has managed the server since it started. For engines without a
+     * {@link #dataDirectory}, which store this marker in the server. Thread-safe; does not block.
      */
     default boolean hasAdoptionMarker() {
         return false;
     }
 
     /**
-     * Tells the engine that its member is adopted. Until then probes, checks and housekeeping must change nothing on the server. Any
-     * thread, any number of times; does not block.
+     * Notifies the engine that its member is adopted. Until then, probes, checks and housekeeping must not modify the
+     * server. Thread-safe and idempotent; does not block.
      */
     default void markAdopted() {}
 
     /**
-     * Kills the server's process, as a fault would: for drills. Whoever supervises the server starts it again.
+     * Kills the server process to simulate a crash in a drill. The server's supervisor restarts it.
      *
-     * @throws EngineException where it can't, or where that wouldn't end the member
+     * @throws EngineException if the process cannot be killed, or if killing it would not stop the member
      */
     void kill() throws EngineException;
 
     /**
-     * Makes the server refuse every client's write, and end the clients that may wait for an acknowledgement. Climbs a
-     * ladder: ask, cut the clients, kill the process; the last rung always works. When it returns, nothing more can be
-     * acknowledged. It holds over a restart because servers are configured to start fenced.
+     * Makes the server reject all client writes, and disconnects clients that may be waiting for an ack. Escalates from
+     * a command to disconnecting the clients to killing the process, which always works. After it returns, no further
+     * write can be acknowledged. The fence survives a restart because servers are configured to start fenced.
      *
-     * @param timeout how long an engine that speaks over the network may take to be asked
-     * @param gracePeriod a server that is merely slow isn't killed while some is left
+     * @param timeout the timeout for the command, for an engine that sends it over the network
+     * @param gracePeriod a server that is only slow is not killed while grace time remains
      */
     void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException;
 
-    /** Fences a server that must be closed now, without any patience. */
+    /** Fences the server with no grace period. */
     default void fence(Duration timeout) throws EngineException {
         fence(timeout, GracePeriod.NONE);
     }
 
     /**
-     * Refuses new client writes but leaves replication to the replicas running: the first step of a planned switch.
-     * Throws, with writes open again, if running statements don't let that happen in time.
+     * Rejects new client writes but keeps replication to the replicas running; the first step of a switchover. If
+     * running statements prevent this within the timeout, enables writes again and throws.
      *
-     * @return the command's own observation of the server after writes were refused, with the final position. All clients wait while
-     *     the switch waits for that position. Null if only a probe can tell
+     * @return an observation with the final position, made after writes were disabled; null if a separate probe is
+     *     needed. All clients are blocked while the switchover waits for this position
      */
     @Nullable
     Observation drain(Duration timeout) throws EngineException;
 
     /**
-     * Stops receiving from, and acknowledging to, any source; what was received goes on being applied. On a former primary it ends the
-     * commits that still wait for acknowledgements, if need be by killing the server. When the call returns, the position that
-     * {@link #observe} reports is final.
+     * Stops receiving from and acknowledging to any source; received transactions continue to be applied. On a former
+     * primary, aborts commits that are still waiting for acks, killing the server if necessary. After the call returns,
+     * the position that {@link #observe} reports is final.
      *
-     * @return the command's own observation of the server after the input was stopped, which saves a probe for the position. Null if
-     *     only a probe can tell
+     * @return an observation made after the receiver stopped, which saves a probe; null if a separate probe is needed
      */
     @Nullable
     Observation seal(Duration timeout) throws EngineException;
 
     /**
-     * Applies everything up to {@code promotion.upTo()}, then opens writes.
+     * Applies everything up to {@code request.targetPosition()}, then enables writes.
      *
-     * @param leaseValid asked immediately before writes open; where it says no, they stay closed and this throws
+     * @param leaseValid checked immediately before writes are enabled; if false, they stay disabled and this method
+     *     throws
      */
     void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException;
 
-    /** Does what promotion left for after the opening: forgets the old source, enables events and the like. */
+    /**
+     * Performs the work deferred until after writes are enabled, such as removing the old source and enabling events.
+     */
     void finishPromotion(Duration timeout) throws EngineException;
 
-    /** Refuses client writes, allows reads, and follows the source. */
+    /** Rejects client writes, allows reads, and replicates from the source. */
     void follow(FollowRequest request, Duration timeout) throws EngineException;
 
     /**
@@ -119,67 +124,70 @@ public interface Engine extends AutoCloseable {
     }
 
     /**
-     * Sets how many acknowledgements each commit of this open primary waits for, without time limit; 0 for none.
+     * Sets the number of acks that each commit on this writable primary waits for indefinitely; 0 for none.
      *
-     * @param expectedAcks the number that commits were last seen to wait for. If the number differs now, somebody else has changed it. The
-     *     call then throws and changes nothing, so that a probe can report the change first
+     * @param expectedAcks the last observed number. If it has been changed externally, the call throws and changes
+     *     nothing, so that a probe can report the change first
      */
     void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException;
 
     /**
-     * Saves the transactions that this server holds and the primary lacks, before anything overwrites them. For a fenced and
-     * sealed server that runs. Asked for twice, it finds the same file. If the log was reset, everything since the reset is saved.
+     * Exports the transactions that this server has and the primary does not, before they are overwritten. The server
+     * must be running, fenced and sealed. A repeated call returns the same file. If the log was reset, everything since
+     * the reset is exported.
      *
-     * @param primaryPosition what the primary holds, in the engine's own form
-     * @param directory where the file goes; made where it is missing, for its owner only
-     * @return what was saved, durably; null where the primary lacks nothing
-     * @throws EngineException where it can't be done as a whole: the server takes writes or still receives, a part isn't
-     *     applied yet, binary logs were purged, the program that reads them is missing, or the limit has passed. There is no
-     *     file then
+     * @param primaryPosition the primary's position, in the engine's format
+     * @param directory the target directory; created with owner-only permissions if it does not exist
+     * @return the durably written export; null if there are no errant transactions
+     * @throws EngineException if a complete export is not possible: the server is writable or still receiving,
+     *     transactions are not yet applied, binary logs were purged, the program that reads them is missing, or the
+     *     timeout expired. No file is left
      */
     @Nullable
     ErrantTransactions exportErrantTransactions(String primaryPosition, Path directory, Duration timeout)
             throws EngineException;
 
     /**
-     * Replaces all data of this server by a copy of the donor's. What this server held is gone: {@link #exportErrantTransactions} comes first.
-     * When it returns, the server is fenced as {@link #fence} leaves it, follows nobody, has kept its own identity, and its
-     * position is the donor's at the copy's end; {@link #follow} makes it a replica.
+     * Replaces all data of this server with the donor's, so call {@link #exportErrantTransactions} first. On return,
+     * the server is fenced as by {@link #fence}, has no source, has kept its own identity, and is at the donor's
+     * position as of the end of the transfer; {@link #follow} makes it a replica.
      *
-     * <p>The caller sees to it beforehand that the server is fenced, that no master counts it as electable or as one that
-     * acknowledges, and that the donor runs and keeps running. It may take hours and ends the server's process at least once:
-     * it needs a thread of its own, beside which {@link #observe} goes on and {@link #fence} may be called; every other command
-     * is refused meanwhile.
+     * <p>The caller must ensure that the server is fenced, that no master counts it as electable or as a sync replica,
+     * and that the donor keeps running. A rebuild may take hours and stops the server process at least once, so it
+     * needs its own thread. Meanwhile {@link #observe} and {@link #fence} may be called; all other commands are
+     * rejected.
      *
-     * <p>Before anything is destroyed a marker is written to the agent's state directory, and it is removed only after success.
-     * While it is there, also after a failure and after restarts of agent and server, {@link Observation#rebuilding()} is true,
-     * and {@link #promote}, {@link #drain}, {@link #seal} and {@link #follow} are refused: the server may be empty and healthy.
-     * The caller must not report its history as complete, and asks for a rebuild again; a copy that was completed in the
-     * meantime is recognised.
+     * <p>Before any data is destroyed, a marker is written to the agent's state directory; it is removed only on
+     * success. While it exists, even after a failure or a restart of the agent or server,
+     * {@link Observation#rebuilding()} is true, and {@link #promote}, {@link #drain}, {@link #seal} and {@link #follow}
+     * are rejected, because the server may be empty yet appear healthy. The caller must not report its data as
+     * complete, and must retry the rebuild; a transfer that completed in the meantime is detected.
      *
-     * @param donor a healthy server of the same group, as its clients reach it
-     * @param progress told from the calling thread, about twice a second
-     * @throws EngineException where it failed; the message says whether the data is as before (then there is no marker)
+     * @param donor the client address of a healthy server in the same group
+     * @param progress called on the calling thread, about twice per second
+     * @throws EngineException on failure; the message states whether the data is unchanged (in which case there is no
+     *     marker)
      */
     void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException;
 
     /**
-     * Tries whether a replica beside this agent could follow the given server. It connects and logs in as a replica, with what
-     * replication here would use, and begins no copy. Called by a thread of its own. A server that is fenced or starting is no problem.
+     * Checks whether the local server could replicate from the given server. Connects and logs in with the local
+     * replication settings, but transfers no data. Called on a dedicated thread. A fenced or starting server passes.
      *
-     * @param server another server of the group, as its replicas reach it
-     * @return why a replica couldn't follow; null if it could, if that can't be told, or if members don't follow each other
+     * @param server the replication address of another server in the group
+     * @return why replication would fail; null if it would work, if that is unknown, or if members do not replicate
+     *     from each other
      */
     default @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         return null;
     }
 
-    /** The limits of the engine's own ports, with their refusals. */
+    /** The connection limits and rejection counts of the engine's own listeners. */
     default List<ConnectionLimits> connectionLimits() {
         return List.of();
     }
 
-    /** Ends threads and connections; leaves the server as it is. */
+    /** Stops threads and closes connections without changing the server. */
     @Override
     void close();
 }

@@ -7,13 +7,13 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an agent's settings say outside the section {@code server}, as far as engines need it.
+ * The agent settings outside the {@code server} section that engines need.
  *
- * @param address where clients and replicas reach the server
- * @param timing how fast the agent is
- * @param stateDirectory the agent's own directory
- * @param tls the agent's certificate towards the masters; null for none
- * @param secure true if the agent proves to the masters who it is, so that its server should be as careful
+ * @param address the server's address for clients and replicas
+ * @param timing the agent's intervals and timeouts
+ * @param stateDirectory the agent's state directory
+ * @param tls the agent's TLS settings for connections to the masters; null for none
+ * @param secure true if the agent authenticates to the masters, in which case its server should be secured too
  */
 public record EngineContext(
         HostPort address,

@@ -1,10 +1,10 @@
 package org.haarbiter.agent.engine;
 
-/** A command that didn't succeed. The message is a sentence for an operator: what was tried, what the server said. */
+/** A failed engine command. The message tells an operator what was attempted and what the server returned. */
 public final class EngineException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** A failure without a cause of its own. */
+    /** A failure without an underlying exception. */
     public EngineException(String message) {
         super(message);
     }

@@ -1,11 +1,11 @@
 package org.haarbiter.agent.engine;
 
-/** The section {@code server} of an agent's settings, as one engine has read it. Immutable. */
+/** The {@code server} section of an agent's settings, as parsed by one engine. Immutable. */
 public interface EngineSettings {
     /** Starts the engine. The caller closes it. */
     Engine open();
 
-    /** The time that a fence needs at least, in ms, unless {@code fence-budget-millis} is given. */
+    /** The minimum fence budget, in ms; ignored if {@code fence-budget-millis} is set. */
     default int minFenceBudgetMillis() {
         return 0;
     }

@@ -1,13 +1,13 @@
 package org.haarbiter.agent.engine;
 
-/** A listener that is told of the end of a server process; must return at once. */
+/** Notified when a server process exits; must not block. */
 @FunctionalInterface
 public interface ExitListener {
     /**
-     * The process has ended or is ending.
+     * Called when the process has exited or is exiting.
      *
-     * @param instance the process, as {@link Observation#instance()} named it
-     * @param evidence the sign that was seen, as a sentence
+     * @param instance the process, as identified by {@link Observation#instance()}
+     * @param evidence how the exit was detected, as a sentence
      */
     void onExit(String instance, String evidence);
 }

@@ -3,9 +3,9 @@ package org.haarbiter.agent.engine;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * An order to follow a source.
+ * A request to replicate from a source.
  *
- * @param source the server to follow
- * @param sendsAcks true if the replica is to acknowledge what it receives
+ * @param source the server to replicate from
+ * @param sendsAcks true if the replica must acknowledge what it receives
  */
 public record FollowRequest(HostPort source, boolean sendsAcks) {}

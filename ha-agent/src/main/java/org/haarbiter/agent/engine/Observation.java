@@ -14,24 +14,25 @@ import org.haarbiter.common.model.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of one probe of the server. The fields mean what the same fields of {@link org.haarbiter.common.model.MemberReport} mean.
+ * The result of one probe of the server. Fields have the same meaning as in
+ * {@link org.haarbiter.common.model.MemberReport}.
  *
- * @param server the state of a server and its process
- * @param replication the source that a server follows, and the data that it holds
- * @param ackStatus the acknowledgements that a server's commits wait for
- * @param sendsAcks true if the server, as a replica, acknowledges what it receives, or would
- * @param rebuilding true if a {@link Engine#rebuild} began and hasn't succeeded: the positions are worthless, and the server may
- *     be empty. {@code problems} then begin with one about the rebuild
+ * @param server the state of the server and its process
+ * @param replication the server's source and positions
+ * @param ackStatus the acks that the server's commits wait for
+ * @param sendsAcks true if the server acknowledges what it receives, or would do so as a replica
+ * @param rebuilding true if a {@link Engine#rebuild} has started and not yet succeeded: the positions are meaningless,
+ *     and the server may be empty. The first of the {@code problems} then describes the rebuild
  * @param priority the priority in the server's own settings; 0 if they forbid its promotion
- * @param node the node beside this agent if the member is a cluster; null if the member is one server
- * @param eligibility the reasons for or against the server's promotion, as far as the engine can tell; the agent finds out {@code
- *     unreached}
- * @param fullResponse true if the server itself reported its positions in this probe. Otherwise the other fields hold the last known
- *     values of the same instance
- * @param dropsUnappliedOnRestart true if the server's settings make each start drop received but unapplied changes, though its engine could
- *     keep them
- * @param ageNanos how long before this probe the server was asked: an earlier probe may have sent the question. {@link #NO_RESPONSE}
- *     if no answer came, so that only the state is new
+ * @param node the local node if the member is an Elasticsearch cluster; null if the member is a single server
+ * @param eligibility the server's eligibility for promotion as far as the engine knows; the agent adds the connectivity
+ *     failures
+ * @param fullResponse true if the server itself reported its positions in this probe. Otherwise the other fields hold
+ *     the last known values of the same instance
+ * @param dropsUnappliedOnRestart true if the server is configured to discard received but unapplied changes at each
+ *     start, although its engine could keep them
+ * @param ageNanos how long before this probe the request was sent, possibly by an earlier probe. {@link #NO_RESPONSE}
+ *     if there was no response, in which case only the state is new
  */
 public record Observation(
         ServerStatus server,
@@ -48,7 +49,7 @@ public record Observation(
         long ageNanos)
         implements ServerFacts {
 
-    /** The {@link #ageNanos} of a probe that got no answer. */
+    /** The {@link #ageNanos} of a probe that received no response. */
     public static final long NO_RESPONSE = -1;
 
     /** The priority for engines whose servers have no priority setting. */
@@ -62,7 +63,7 @@ public record Observation(
         problems = List.copyOf(problems);
     }
 
-    /** An observation of a server that isn't being rebuilt, and has no priority of its own. */
+    /** An observation of a server that is not being rebuilt and has the default priority. */
     public Observation(
             ServerStatus server,
             ReplicationStatus replication,
@@ -84,22 +85,22 @@ public record Observation(
                 0);
     }
 
-    /** A copy that says whether the server itself reported its positions. */
+    /** Returns a copy with the given {@code fullResponse}. */
     public Observation withFullResponse(boolean full) {
         return with(server, replication, full, ageNanos);
     }
 
-    /** A copy of the answer to a question that was sent so long before this probe began. */
+    /** Returns a copy whose request was sent the given time before this probe started. */
     public Observation withAge(long nanos) {
         return with(server, replication, fullResponse, nanos);
     }
 
-    /** True if the server answered. Otherwise the fields repeat an older answer, and show nothing that was done since. */
+    /** True if the server responded. Otherwise the fields repeat an older response and reflect no later change. */
     public boolean responded() {
         return ageNanos != NO_RESPONSE;
     }
 
-    /** True if another agent, beside the cluster's elected node, speaks for the member and carries out the masters' orders. */
+    /** True if this agent is on standby: the elected node's agent reports for the member and enforces its goal. */
     public boolean isStandby() {
         return node != null && !node.elected();
     }
@@ -116,10 +117,10 @@ public record Observation(
     }
 
     /**
-     * A copy for the same instance, of which only the given state is known now. A {@link ServerState#DEAD} server takes no writes and no
-     * replication any more.
+     * Returns a copy for the same instance, of which only the given state is currently known. A
+     * {@link ServerState#DEAD} server neither accepts writes nor replicates.
      *
-     * @param lastSeenMillis how long ago the server's replication heard the source; -1 if unknown
+     * @param lastSeenMillis the time since the server's last contact with its source; -1 if unknown
      */
     public Observation withState(ServerState newState, String reason, long lastSeenMillis) {
         boolean exited = newState == ServerState.DEAD;
@@ -130,7 +131,7 @@ public record Observation(
                 NO_RESPONSE);
     }
 
-    /** A copy in which the server takes no writes any more. */
+    /** Returns a copy in which the server is not writable. */
     public Observation asReadOnly() {
         return with(server.withWritable(false), replication, fullResponse, ageNanos);
     }
@@ -151,17 +152,17 @@ public record Observation(
                 newAgeNanos);
     }
 
-    /** A copy with another fitness. */
+    /** Returns a copy with the given eligibility. */
     public Observation withEligibility(Eligibility newEligibility) {
         return copyWith(priority, newEligibility, dropsUnappliedOnRestart);
     }
 
-    /** A copy with another priority. */
+    /** Returns a copy with the given priority. */
     public Observation withPriority(int newPriority) {
         return copyWith(newPriority, eligibility, dropsUnappliedOnRestart);
     }
 
-    /** A copy that says whether the server drops unapplied changes at each start. */
+    /** Returns a copy with the given {@code dropsUnappliedOnRestart}. */
     public Observation withDropsUnappliedOnRestart(boolean drops) {
         return copyWith(priority, eligibility, drops);
     }

@@ -1,12 +1,12 @@
 package org.haarbiter.agent.engine;
 
-/** A listener for the progress of a copy; it must return at once. */
+/** Receives the progress of a rebuild; must not block. */
 @FunctionalInterface
 public interface ProgressListener {
     /**
-     * Reports the progress of the copy.
+     * Reports the progress of the rebuild.
      *
-     * @param stage the current stage, in words for an operator
+     * @param stage a description of the current stage, for operators
      * @param doneBytes the bytes copied so far
      * @param totalBytes the estimated total; -1 if unknown
      */

@@ -4,19 +4,19 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
 
 /**
- * How long an agent is patient with a server and its disk.
+ * The timeouts for a server and its disk.
  *
- * @param probeTimeoutMillis the server counts as hung when it has answered nothing for so long, at least 100 ms
- * @param busyTimeoutMillis the same for a server that gets processor time meanwhile, at least 100 ms
- * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write has taken so long, at least 100 ms
+ * @param probeTimeoutMillis the server counts as hung after this time without a response; at least 100 ms
+ * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile; at least 100 ms
+ * @param diskTimeoutMillis the disk counts as hung when a 4 KiB write takes this long; at least 100 ms
  * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
  */
 public record ServerTimeouts(
         int probeTimeoutMillis, int busyTimeoutMillis, int diskTimeoutMillis, int processPollIntervalMillis) {
-    /** A script or a KEYS of some seconds is a nuisance, and a switch because of it another. */
+    /** A script or KEYS command that runs for a few seconds should not trigger a failover. */
     private static final int DEFAULT_BUSY_TIMEOUT_MILLIS = 10_000;
 
-    /** Checks the numbers; throws {@link IllegalArgumentException} with the offending value. */
+    /** Validates the values; throws {@link IllegalArgumentException} with the offending value. */
     public ServerTimeouts {
         requireAtLeast("probe-timeout-millis", probeTimeoutMillis, 100);
         requireAtLeast("busy-timeout-millis", busyTimeoutMillis, 100);
@@ -24,7 +24,7 @@ public record ServerTimeouts(
         requireAtLeast("process-poll-interval-millis", processPollIntervalMillis, 1);
     }
 
-    /** Reads {@code busy-timeout-millis} and {@code disk-timeout-millis}. The timing gives the rest. */
+    /** Reads {@code busy-timeout-millis} and {@code disk-timeout-millis}. The other values come from {@code timing}. */
     public static ServerTimeouts read(SettingsSection section, Timing timing) {
         int probeTimeout = Math.max(100, timing.probeTimeoutMillis());
         return new ServerTimeouts(
@@ -39,9 +39,9 @@ public record ServerTimeouts(
     }
 
     /**
-     * Checks one number.
+     * Validates one value.
      *
-     * @throws IllegalArgumentException with the setting's name and value if the value is less than the least
+     * @throws IllegalArgumentException with the setting's name and value if the value is below the minimum
      */
     public static void requireAtLeast(String name, int value, int min) {
         if (value < min) {

@@ -1,4 +1,4 @@
-/** The engine SPI: the operations that the agent needs of a database server, in the words of the design. */
+/** The engine SPI: the operations that the agent needs from a database server, in engine-neutral terms. */
 @NullMarked
 package org.haarbiter.agent.engine;
 

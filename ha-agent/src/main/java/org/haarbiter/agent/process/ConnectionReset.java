@@ -16,11 +16,11 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ends the TCP connections of the server's port at once. A dying server's clients would otherwise wait until the kernel
- * has freed all its memory. Uses the kernel's socket diagnosis (netlink, {@code SOCK_DESTROY}), which needs CAP_NET_ADMIN
- * and a kernel with CONFIG_INET_DIAG_DESTROY; without them {@link #unavailable} says so and nothing is reset.
+ * Resets the TCP connections on the server's port. Clients of an exiting server would otherwise wait until the kernel
+ * has freed all its memory. Uses netlink socket diagnostics ({@code SOCK_DESTROY}), which need CAP_NET_ADMIN and a
+ * kernel with CONFIG_INET_DIAG_DESTROY. Without them nothing is reset, and {@link #unavailable} reports why.
  *
- * <p>Threads: any; calls are taken one at a time.
+ * <p>Thread-safe; calls are serialized.
  */
 public final class ConnectionReset implements AutoCloseable {
     private static final int AF_NETLINK = 16;
@@ -65,16 +65,16 @@ public final class ConnectionReset implements AutoCloseable {
     private boolean hasIpv6Listener;
     private boolean includeListeners;
 
-    /** The sockets to look for by their inodes; null while the server's port is what counts. */
+    /** The inodes of the sockets to match; null to match by the server's port. */
     private @Nullable Set<Integer> outgoingInodes;
 
     private int fd = -1;
     private final @Nullable Problem unavailable;
 
     /**
-     * Prepares the resetting of connections to one server; asks the kernel whether it can.
+     * Prepares to reset one server's connections, and tests whether the kernel supports that.
      *
-     * @param server the address that the server's clients connect to; its name is looked up now, not at a death
+     * @param server the address that the server's clients connect to; resolved now, not when the server exits
      */
     public ConnectionReset(HostPort server) {
         this.port = server.port();
@@ -108,7 +108,8 @@ public final class ConnectionReset implements AutoCloseable {
             fd = LibC.socket(AF_NETLINK, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
             pollFd.setInt(0, fd);
             pollFd.setShort(4, (short) LibC.POLLIN);
-            // A socket that can't exist: a kernel that could destroy it says "no such file", others say why not.
+            // Destroy a socket that cannot exist: ENOENT means that the operation is supported, other errors give the
+            // reason why not.
             Arrays.fill(id, (byte) 0);
             id[0] = 0;
             id[1] = 1;
@@ -131,18 +132,18 @@ public final class ConnectionReset implements AutoCloseable {
         }
     }
 
-    /** Why connections can't be reset; null where they can. */
+    /** Why connections cannot be reset; null if they can. */
     public @Nullable Problem unavailable() {
         return unavailable;
     }
 
     /**
-     * Ends the connections that the server itself has opened to another server's port. These are replication's, and those by which it
-     * signs off from a source that doesn't answer any more.
+     * Resets the server's outgoing connections to another server's port. These are replication connections, and those
+     * that it opens to kill its session on an unresponsive source.
      *
      * @param port the other server's port
-     * @param owner the server; no other process's connections are touched
-     * @return the number of connections ended; -1 if they can't be ended
+     * @param owner the server; other processes' connections are not affected
+     * @return the number of connections reset; -1 if they cannot be reset
      */
     public synchronized int resetOutgoing(int port, ServerProcess owner) {
         if (unavailable != null || fd < 0) {
@@ -163,7 +164,7 @@ public final class ConnectionReset implements AutoCloseable {
         }
     }
 
-    /** The connections that {@link #reset} would end now; -1 where that can't be told. Ends none. */
+    /** Counts the connections that {@link #reset} would reset now, without resetting any; -1 if that is unknown. */
     public synchronized int count() {
         if (unavailable != null || fd < 0) {
             return -1;
@@ -176,17 +177,18 @@ public final class ConnectionReset implements AutoCloseable {
         }
     }
 
-    /** Ends all connections to the server's port and address. Returns how many; -1 where they can't be. */
+    /** Resets all connections to the server's port and address. Returns their number; -1 if they cannot be reset. */
     public int reset() {
         return reset(false, () -> true);
     }
 
     /**
-     * Ends all connections to the server's port and address, and closes the listeners there, so that new connections are refused.
+     * Resets all connections to the server's port and address, and closes its listeners, so that new connections are
+     * refused.
      *
-     * @param exiting whether the listeners just found belong to a dying server. Asked after they were found: a successor that is already
-     *     there would otherwise lose its listener for good
-     * @return the number of sockets ended; -1 if they can't be ended
+     * @param exiting whether the listeners belong to an exiting server. Evaluated after they are found; otherwise a
+     *     restarted server could lose its listener permanently
+     * @return the number of sockets destroyed; -1 if they cannot be destroyed
      */
     public int reset(BooleanSupplier exiting) {
         return reset(true, exiting);
@@ -199,7 +201,7 @@ public final class ConnectionReset implements AutoCloseable {
         try {
             find(withListeners);
             if (!exiting.getAsBoolean()) {
-                // Its end has closed all that was its own.
+                // The process has fully exited, so all its sockets are closed.
                 return 0;
             }
             return destroyFound();
@@ -230,8 +232,7 @@ public final class ConnectionReset implements AutoCloseable {
         hasIpv6Listener = false;
         includeListeners = withListeners;
         discardResponses();
-        // The kernel goes through its listeners first, so that it is known in time whether all addresses are the
-        // server's.
+        // The kernel dumps listeners first, so a wildcard listener is known before its connections are matched.
         find(AF_INET, OPEN_STATES | 1 << LISTEN_STATE, port, 0);
         find(AF_INET6, 1 << LISTEN_STATE, port, 0);
         if (hasIpv6Listener) {
@@ -315,8 +316,8 @@ public final class ConnectionReset implements AutoCloseable {
                 return true;
             }
         }
-        // Who listens at this port on all addresses leaves no room for another at the server's: then all of them are
-        // its.
+        // A wildcard listener on this port excludes any other listener on the server's address, so every local address
+        // is the server's.
         if (state == LISTEN_STATE && isWildcard(family)) {
             if (family == AF_INET) {
                 wildcardIpv4 = true;

@@ -6,17 +6,19 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Tells a slow server from a hung one. It judges by the processor time that the server gets meanwhile, and by how crowded the
- * machine is. On a crowded machine the agent has to wait for its turn as well. One thread.
+ * Distinguishes a slow server from a hung one, by the CPU time that it uses during a request and by the host's CPU
+ * pressure. On an overloaded host the agent is delayed too. Confined to one thread.
  */
 public final class CpuActivityMonitor {
-    /** The share of one processor from which a server counts as working. An idle server uses less for its own upkeep. */
+    /** The share of one CPU from which a server counts as busy. An idle server's background work uses less. */
     private static final int BUSY_PERCENT = 5;
 
-    /** The machine counts as crowded if some task waited for a processor during this share of the last ten seconds. */
+    /** The host counts as overloaded if some task waited for a CPU during this share of the last ten seconds. */
     private static final double OVERLOAD_PERCENT = 50;
 
-    /** The factor by which a server may be silent longer on a crowded machine: it may not have had its turn yet. */
+    /**
+     * The factor by which the timeout grows on an overloaded host, where the server may not have been scheduled yet.
+     */
     private static final int OVERLOAD_FACTOR = 3;
 
     private static final Path CPU_PRESSURE_FILE = Path.of("/proc/pressure/cpu");
@@ -26,7 +28,7 @@ public final class CpuActivityMonitor {
     private long requestedNanos;
     private long cpuMillis = -1;
 
-    /** Notes that a request goes to this server now. */
+    /** Records that a request is being sent to this server. */
     public void onRequest(WatchedProcess server, long nowNanos) {
         instance = server.instance();
         requestedNanos = nowNanos;
@@ -34,10 +36,10 @@ public final class CpuActivityMonitor {
     }
 
     /**
-     * How long the server may be silent before it counts as hung, in ms.
+     * How long the server may be unresponsive before it counts as hung, in ms.
      *
-     * @param probeTimeoutMillis the limit for a server that does nothing
-     * @param busyTimeoutMillis the limit for a server that is working
+     * @param probeTimeoutMillis the timeout for an idle server
+     * @param busyTimeoutMillis the timeout for a busy server
      */
     public long timeoutMillis(WatchedProcess server, int probeTimeoutMillis, int busyTimeoutMillis, long nowNanos) {
         if (server.isStopped()) {
@@ -58,12 +60,12 @@ public final class CpuActivityMonitor {
         try {
             return parsePressure(Files.readString(CPU_PRESSURE_FILE, StandardCharsets.US_ASCII)) >= OVERLOAD_PERCENT;
         } catch (IOException e) {
-            // Not every kernel counts it: then the server is judged by its own work alone.
+            // Not every kernel reports CPU pressure; only the server's CPU time counts then.
             return false;
         }
     }
 
-    /** The percentage in the first line of {@code /proc/pressure/cpu}; 0 where there is none. */
+    /** The percentage in the first line of {@code /proc/pressure/cpu}; 0 if there is none. */
     static double parsePressure(String pressure) {
         int start = pressure.indexOf(PRESSURE_PREFIX);
         int end = start < 0 ? -1 : pressure.indexOf(' ', start + PRESSURE_PREFIX.length());

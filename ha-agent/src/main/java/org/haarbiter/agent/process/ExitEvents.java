@@ -8,12 +8,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hears from the kernel (its process connector, netlink) when a thread of one process ends. Of a killed server most threads
- * end within a millisecond or two, long before the last of them has freed the memory: the first such event is the moment
- * to look. A filter in the kernel keeps everything else on the machine from waking the agent.
+ * Receives the thread exit events of one process from the kernel's netlink process connector. Most threads of a killed
+ * server exit within a millisecond or two, long before the last one has freed the memory, so the first event is the
+ * moment to probe. A socket filter keeps other processes' events from waking the agent.
  *
- * <p>Needs CAP_NET_ADMIN, the host's own network, user and pid namespaces, and a kernel with CONFIG_PROC_EVENTS; without
- * them {@link #unavailable} says so. One thread only.
+ * <p>Needs CAP_NET_ADMIN, the host's network, user and pid namespaces, and a kernel with CONFIG_PROC_EVENTS; otherwise
+ * {@link #unavailable} reports why. Confined to one thread.
  */
 final class ExitEvents implements AutoCloseable {
     private static final int AF_NETLINK = 16;
@@ -30,7 +30,7 @@ final class ExitEvents implements AutoCloseable {
     static final int EVENT_EXIT = 0x80000000;
     static final int EVENT_COREDUMP = 0x40000000;
 
-    // Where the fields are, counted from the start of a datagram: netlink header, connector header, event.
+    // Field offsets from the start of a datagram: netlink header, connector header, event.
     static final int ID_OFFSET = 16;
     static final int EVENT_TYPE_OFFSET = 36;
     static final int ACK_ERROR_OFFSET = 52;
@@ -55,7 +55,7 @@ final class ExitEvents implements AutoCloseable {
     private int fd = -1;
     private int pid;
 
-    /** Subscribes, and tries it out on a thread of this very process. Takes up to 300 ms where it doesn't work. */
+    /** Subscribes, and runs a self-test with a thread of this process. Takes up to 300 ms if events are unavailable. */
     ExitEvents() {
         pollFd.clear();
         String problem;
@@ -74,7 +74,7 @@ final class ExitEvents implements AutoCloseable {
         fd = LibC.socket(AF_NETLINK, LibC.SOCK_DGRAM | LibC.SOCK_CLOEXEC, NETLINK_CONNECTOR);
         pollFd.setInt(0, fd);
         pollFd.setShort(4, (short) LibC.POLLIN);
-        // The filter comes before the subscription, so that no other process's event ever gets in.
+        // Attach the filter before subscribing, so that no other process's event is ever queued.
         watch(LibC.getpid());
         try (Memory address = new Memory(12)) {
             address.clear();
@@ -128,7 +128,7 @@ final class ExitEvents implements AutoCloseable {
         }
     }
 
-    /** Why there are no events, as a sentence for an operator; null where they come. */
+    /** Why events are unavailable, as a message for an operator; null if they are available. */
     @Nullable
     String unavailable() {
         return unavailable;
@@ -139,10 +139,10 @@ final class ExitEvents implements AutoCloseable {
         return fd;
     }
 
-    /** Listens for the threads of this process from now on, and of no other. Throws if the kernel accepts no filter. */
+    /** Watches only the threads of this process from now on. Throws if the kernel rejects the filter. */
     void watch(int targetPid) {
         pid = targetPid;
-        // Words are loaded in network order, whatever the machine's is.
+        // BPF loads words in network byte order, regardless of the host's.
         setInstruction(0, LOAD_WORD, 0, 0, EVENT_TYPE_OFFSET);
         setInstruction(1, JUMP_IF_EQUAL, 4, 0, toNetworkOrder(EVENT_NONE));
         setInstruction(2, JUMP_IF_EQUAL, 1, 0, toNetworkOrder(EVENT_EXIT));
@@ -169,7 +169,9 @@ final class ExitEvents implements AutoCloseable {
         return ByteOrder.nativeOrder() == ByteOrder.LITTLE_ENDIAN ? Integer.reverseBytes(word) : word;
     }
 
-    /** Reads what has come, without waiting. Returns true where a thread of the process has ended since. */
+    /**
+     * Reads the queued events without blocking. Returns true if a thread of the process has exited since the last call.
+     */
     boolean pollExit() {
         boolean exited = false;
         while (awaitReadable(0)) {
@@ -178,7 +180,7 @@ final class ExitEvents implements AutoCloseable {
                 exited |= isExitEvent(bytes, length, pid);
             } catch (LastErrorException e) {
                 if (e.getErrorCode() == LibC.ENOBUFS) {
-                    // So many came that some were dropped: that is news as well.
+                    // The buffer overflowed and events were dropped; treat that as an exit event.
                     exited = true;
                 } else if (e.getErrorCode() == LibC.EAGAIN || e.getErrorCode() == LibC.EINTR) {
                     return exited;
@@ -190,7 +192,7 @@ final class ExitEvents implements AutoCloseable {
         return exited;
     }
 
-    /** True if this datagram says that a thread of the process has ended, or that its memory is being dumped. */
+    /** True if this datagram reports a thread exit or a core dump of the process. */
     static boolean isExitEvent(ByteBuffer datagram, int length, int targetPid) {
         if (!isEvent(datagram, length)) {
             return false;
@@ -199,7 +201,7 @@ final class ExitEvents implements AutoCloseable {
         return (eventType == EVENT_EXIT || eventType == EVENT_COREDUMP) && datagram.getInt(TGID_OFFSET) == targetPid;
     }
 
-    /** The errno by which the kernel refuses a subscription; 0 where the datagram is something else. */
+    /** The errno with which the kernel rejected a subscription; 0 for any other datagram. */
     static int subscriptionError(ByteBuffer datagram, int length) {
         return isEvent(datagram, length) && datagram.getInt(EVENT_TYPE_OFFSET) == EVENT_NONE
                 ? datagram.getInt(ACK_ERROR_OFFSET)
@@ -224,7 +226,7 @@ final class ExitEvents implements AutoCloseable {
         }
     }
 
-    /** Ends the subscription. */
+    /** Unsubscribes. */
     @Override
     public void close() {
         if (fd < 0) {
@@ -233,7 +235,7 @@ final class ExitEvents implements AutoCloseable {
         int openFd = fd;
         try {
             if (unavailable == null) {
-                // Older kernels count the listeners, and don't notice when one just goes.
+                // Older kernels count subscribers, and do not notice one that closes without unsubscribing.
                 sendControl(PROC_CN_MCAST_IGNORE);
             }
         } finally {

@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the server's process, tells of its end, and then resets its clients' connections: the kernel ends them only after it has
- * freed the server's memory. Thread-safe.
+ * Watches the server's process, reports its exit, and then resets its client connections, which the kernel closes only
+ * after it has freed the server's memory. Thread-safe.
  */
 public final class ExitHandler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ExitHandler.class);
@@ -30,10 +30,10 @@ public final class ExitHandler implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates a watch that watches nothing before {@link #processWatch}.
+     * Creates a handler that watches nothing until {@link #processWatch} is called.
      *
      * @param address the server's address, for messages
-     * @param processPollIntervalMillis how often to check the process although no event came, 1 to 1000 ms
+     * @param processPollIntervalMillis how often to poll the process without an event, 1 to 1000 ms
      * @param connectionReset resets the connections at that address; the caller still owns it
      */
     public ExitHandler(HostPort address, int processPollIntervalMillis, ConnectionReset connectionReset) {
@@ -50,7 +50,7 @@ public final class ExitHandler implements AutoCloseable {
         listener = exitListener;
     }
 
-    /** Watches this process from now on instead of the one before, which is closed. */
+    /** Watches this process from now on, and closes the previous one. */
     public void processWatch(ServerProcess process) {
         watched = process;
         processWatch.watch(process);
@@ -62,7 +62,7 @@ public final class ExitHandler implements AutoCloseable {
     }
 
     private void handleExit(String instance, String evidence) {
-        // The masters first: resetting takes a processor for some milliseconds.
+        // Notify the masters first: the reset takes several milliseconds of CPU time.
         ExitListener currentListener = listener;
         if (currentListener != null) {
             currentListener.onExit(instance, evidence);
@@ -77,12 +77,13 @@ public final class ExitHandler implements AutoCloseable {
                 resetPending = false;
                 long start = System.nanoTime();
                 ServerProcess current = watched;
-                // Its successor may be there already.
+                // The server may already have restarted.
                 ServerProcess exited = current != null && current.exitReason() != null ? current : null;
                 if (exited != null) {
                     exited.lowerPriority();
                 }
-                // A small server's connections are ended by then, and nobody could take these clients before.
+                // A small server's connections have closed by then, and no new primary could accept these clients
+                // sooner.
                 LockSupport.parkNanos(RESET_DELAY_NANOS);
                 // With socket activation the listener is systemd's, and the next server inherits it.
                 int resetCount = connectionReset.reset(
@@ -101,9 +102,9 @@ public final class ExitHandler implements AutoCloseable {
     }
 
     /**
-     * Kills, and waits until the kernel shows that no instruction of the process runs any more.
+     * Kills the process, and waits until the kernel shows that it can execute no further instruction.
      *
-     * @throws EngineException where it can't be killed, or doesn't show as ending within a second
+     * @throws EngineException if it cannot be killed, or is not shown as exiting within a second
      */
     public void kill(ServerProcess target, String reason) throws EngineException {
         LOG.warn("killing the server, process {}: {}", target.pid(), reason);
@@ -123,7 +124,7 @@ public final class ExitHandler implements AutoCloseable {
         processWatch.recheck();
     }
 
-    /** Ends both threads. */
+    /** Stops both threads. */
     @Override
     public void close() {
         closed = true;

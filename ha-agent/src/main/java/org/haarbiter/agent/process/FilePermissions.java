@@ -22,7 +22,7 @@ public final class FilePermissions {
     public record Denial(String cause, String remedy) {}
 
     /**
-     * The reason why a process can't create files in a directory; null if it can.
+     * Returns why a process cannot create files in a directory; null if it can.
      *
      * @param pid the process's pid on this host
      * @param directory an absolute path, as the process sees it

@@ -3,7 +3,7 @@ package org.haarbiter.agent.process;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
-/** One reading of {@code /proc/PID/stat}. Reused between readings, so that a poll every millisecond leaves no garbage. */
+/** A parsed {@code /proc/PID/stat}. Reused between reads, so that polling every millisecond allocates nothing. */
 final class ProcStat {
     /** The task is in {@code do_exit}: none of its instructions run again. */
     private static final long PF_EXITING = 0x4;
@@ -26,13 +26,13 @@ final class ProcStat {
     private long pendingSignals;
 
     /**
-     * Reads the first {@code length} bytes of {@code text}.
+     * Parses the first {@code length} bytes of {@code text}.
      *
-     * @return false where that isn't a whole line; the fields are then undefined
+     * @return false if the line is incomplete; the fields are then undefined
      */
     boolean parse(ByteBuffer text, int length) {
         int offset = length - 1;
-        // The name may hold blanks and brackets of its own: only the last one ends it.
+        // The command name may contain spaces and parentheses; it ends at the last ')'.
         while (offset >= 0 && text.get(offset) != ')') {
             offset--;
         }
@@ -75,7 +75,10 @@ final class ProcStat {
         }
     }
 
-    /** The process's start time, in clock ticks since boot. Together with the pid and the boot it identifies one process for ever. */
+    /**
+     * The process's start time, in clock ticks since boot. With the pid and the boot ID it identifies a process
+     * uniquely.
+     */
     long startTicks() {
         return startTicks;
     }
@@ -94,7 +97,7 @@ final class ProcStat {
         return (state == 'Z' || state == 'X') && threads <= 1;
     }
 
-    /** The reason why the process can't run any further instruction; null if it can. */
+    /** Why the process can execute no further instruction; null if it can. */
     @Nullable
     String exitReason() {
         if (state == 'Z' || state == 'X') {

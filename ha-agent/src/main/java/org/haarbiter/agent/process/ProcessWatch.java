@@ -8,24 +8,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the server's process and reports its end, once for each process. The kernel shows the end in {@code /proc} within a
- * millisecond. Pidfd and sockets report it only after the process's memory was freed: about 90 ms later for each resident gigabyte.
- * Where the kernel reports thread exits ({@link ExitEvents}), each such event triggers a probe, and an idle watch costs next to
- * nothing. Elsewhere the watch probes every few milliseconds. The pidfd wakes the same loop at once.
+ * Watches the server's process and reports its exit, once per process. The kernel shows the exit in {@code /proc}
+ * within a millisecond. The pidfd and sockets report it only after the memory has been freed, about 90 ms later per
+ * resident gigabyte. If the kernel reports thread exits ({@link ExitEvents}), each event triggers a probe, and an idle
+ * watch costs almost nothing. Otherwise the watch polls every few milliseconds. The pidfd wakes the same loop
+ * immediately.
  */
 public final class ProcessWatch implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessWatch.class);
 
-    /** The probe interval while no event comes: a single-threaded server causes an event only when its process is already over. */
+    /**
+     * The poll interval between events: a single-threaded server causes an event only once its process has fully
+     * exited.
+     */
     private static final int FALLBACK_POLL_MILLIS = 500;
 
     /**
-     * The probe interval where the kernel sends no events. A probe every 2 ms takes 4 % of a core; every 10 ms should take a fifth of
-     * that. The notice is then 5 ms late on average. The pidfd wakes the loop at once, but fires only after the memory was freed.
+     * The poll interval if the kernel sends no events. Polling every 2 ms takes 4% of a core; every 10 ms should take a
+     * fifth of that, and delays detection by 5 ms on average. The pidfd wakes the loop immediately, but fires only
+     * after the memory has been freed.
      */
     private static final int NO_EVENTS_POLL_MILLIS = 10;
 
-    /** The number of probes after an event. The kernel may show nothing yet, or only a client's thread has ended. */
+    /**
+     * The number of polls after an event. The kernel may not show the exit yet, or only a connection thread may have
+     * exited.
+     */
     private static final int POLLS_AFTER_EVENT = 3;
 
     private final int processPollIntervalMillis;
@@ -36,10 +44,10 @@ public final class ProcessWatch implements AutoCloseable {
     private @Nullable ServerProcess lastNotified;
 
     /**
-     * Starts the watching thread, with nothing to watch yet.
+     * Starts the watcher thread, with no process yet.
      *
-     * @param processPollIntervalMillis the probe interval, 1 to 1000 ms. It always applies where the kernel doesn't report thread exits, and
-     *     otherwise for a few probes after such an event
+     * @param processPollIntervalMillis the poll interval, 1 to 1000 ms. It always applies if the kernel does not report
+     *     thread exits, and otherwise for a few polls after such an event
      */
     public ProcessWatch(int processPollIntervalMillis, ExitListener listener) {
         if (processPollIntervalMillis < 1 || processPollIntervalMillis > 1000) {
@@ -53,13 +61,16 @@ public final class ProcessWatch implements AutoCloseable {
         thread.start();
     }
 
-    /** Watches this process from now on instead of the one before, which is closed. */
+    /** Watches this process from now on, and closes the previous one. */
     public void watch(ServerProcess process) {
         watched = process;
         LockSupport.unpark(thread);
     }
 
-    /** Probes the process at once, on the calling thread. The caller's connection has ended, so the process may have ended too. */
+    /**
+     * Probes the process immediately, on the calling thread. For a caller that has lost its connection, which may mean
+     * that the process has exited.
+     */
     public void recheck() {
         ServerProcess process = watched;
         if (process != null && process.pollExit() != null) {
@@ -83,7 +94,7 @@ public final class ProcessWatch implements AutoCloseable {
                     current = process;
                     if (process != null && events != null) {
                         events = listen(events, process);
-                        // It may have ended before the kernel was asked.
+                        // The process may have exited before the filter was attached.
                         fastPolls = POLLS_AFTER_EVENT;
                     }
                 } else if (process == null) {
@@ -95,7 +106,8 @@ public final class ProcessWatch implements AutoCloseable {
                     if (exitReason != null) {
                         notifyExit(process);
                     }
-                    // Read only after a look: so a storm of ending threads costs no more than looking all the time.
+                    // Read events only after a poll, so that a burst of thread exits costs no more than continuous
+                    // polling.
                     if (events != null) {
                         fastPolls = events.pollExit() ? POLLS_AFTER_EVENT : Math.max(0, fastPolls - 1);
                     }
@@ -144,7 +156,7 @@ public final class ProcessWatch implements AutoCloseable {
         listener.onExit(process.instance(), "server process " + process.pid() + " ends: " + exitReason);
     }
 
-    /** Ends the thread. */
+    /** Stops the thread. */
     @Override
     public void close() {
         closed = true;

@@ -22,15 +22,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One process, held so that it can't be mistaken for another that gets its pid later. Threads: any, but
- * {@link #awaitExit} is for one thread only.
+ * A handle on one process that is safe against pid reuse. Thread-safe, except that {@link #awaitExit} is confined to
+ * one thread.
  */
 public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private static final int INIT_PID = 1;
     private static final int STAT_BYTES = 1024;
     private static final int USER_TIME_FIELD = 14;
     private static final int SYSTEM_TIME_FIELD = 15;
-    /** The length of the tick in which the kernel reports processor time to programs. It is the same on every machine. */
+    /**
+     * The length of the clock tick in which the kernel reports CPU time to user space. It is the same on every host.
+     */
     static final int TICK_MILLIS = 10;
 
     private static final String BOOT_ID = bootId();
@@ -51,7 +53,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private volatile SqlProcessLocator.@Nullable Listener inheritedListener;
     private boolean closed;
 
-    /** The number of callers of {@link #boostPriority} that aren't done: a fence may run at the same time as another command. */
+    /** The number of active callers of {@link #boostPriority}: a fence may run concurrently with another command. */
     private int boostCount;
 
     private int nicenessBefore;
@@ -95,13 +97,16 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         return BOOT_ID + "/" + pid + "/" + stat.startTicks();
     }
 
-    /** The path of the task's own stat file. The process's file isn't used, since it adds up the times of all threads at each reading. */
+    /**
+     * The path of the main task's stat file. The process-wide file is avoided, because each read sums the times of all
+     * threads.
+     */
     private static String statFile(int pid) {
         return "/proc/" + pid + "/task/" + pid + "/stat";
     }
 
     /**
-     * Takes hold of a process.
+     * Opens a handle on a process.
      *
      * @throws IOException if there is no such process, or it is in another pid namespace
      */
@@ -125,7 +130,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         }
     }
 
-    /** The number of the user that the agent runs as. */
+    /** The agent's effective user ID. */
     public static int effectiveUid() {
         return LibC.geteuid();
     }
@@ -165,7 +170,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 try {
                     target = Files.readSymbolicLink(file).toString();
                 } catch (java.nio.file.NoSuchFileException e) {
-                    // Closed between the listing and the look.
+                    // Closed since the directory was listed.
                     continue;
                 }
                 if (target.startsWith("socket:[")) {
@@ -177,10 +182,11 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * True if the process listens at that TCP port, on any address. An agent with another user or user namespace cannot see which
-     * process owns a socket. Then the port must belong to the process's user, and the process must run that program.
+     * True if the process listens on that TCP port, on any address. An agent with another user or user namespace cannot
+     * see which process owns a socket. Then the port must belong to the process's user, and the process must run that
+     * program.
      *
-     * @param program a text in the process's command line
+     * @param program a substring of the process's command line
      * @throws IOException if the process has exited
      */
     public boolean listensAt(int port, String program) throws IOException {
@@ -255,8 +261,9 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * True if the process's files are closed by now, so that any listener at its port is another process. Also true if that can't be
-     * told. Works after {@link #close} too: a watcher lets go of a process as soon as it ends.
+     * True if the process's files are closed, so that any listener on its port belongs to another process. Also true if
+     * that cannot be determined. Works after {@link #close} too, because a watcher closes the handle as soon as the
+     * process exits.
      */
     public boolean hasFullyExited() {
         byte[] text;
@@ -280,7 +287,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     public long cpuMillis() {
         try {
             String line = Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
-            // The name may hold blanks and brackets of its own: only the last one ends it. The state is the third
+            // The command name may contain spaces and parentheses; it ends at the last ')'. The state is the third
             // field.
             String[] fields = line.substring(line.lastIndexOf(')') + 2).split(" ", -1);
             return (Long.parseLong(fields[USER_TIME_FIELD - 3]) + Long.parseLong(fields[SYSTEM_TIME_FIELD - 3]))
@@ -291,7 +298,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Waits for the process to end, then probes it. Returns the evidence; null if it hasn't ended. One thread only.
+     * Waits for the process to exit, then probes it. Returns the exit reason; null if it has not exited. Confined to
+     * one thread.
      *
      * @param timeoutMillis the longest wait before the probe
      * @param wakeFd a file descriptor that ends the wait as soon as it is readable; -1 for none
@@ -299,7 +307,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     @Nullable
     String awaitExit(int timeoutMillis, int wakeFd) {
         try {
-            // The kernel passes over a negative descriptor.
+            // poll() ignores a negative descriptor.
             pollFds.setInt(8, wakeFd);
             if (LibC.poll(pollFds, 2, timeoutMillis) > 0 && pollFds.getShort(6) != 0) {
                 exitReason = "its pidfd reports the end";
@@ -314,9 +322,9 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Sends SIGKILL to exactly this process; also works when it is stopped. Does nothing when it has ended.
+     * Sends SIGKILL to exactly this process, even if it is stopped. Does nothing if it has exited.
      *
-     * @throws IOException if the agent may not kill it, or it is PID 1
+     * @throws IOException if the agent is not permitted to kill it, or it is PID 1
      */
     public synchronized void kill() throws IOException {
         signal(LibC.SIGKILL);
@@ -341,8 +349,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Lowers the priority of an ending process below all others on this host. Its last thread keeps a processor busy freeing memory,
-     * for about 90 ms per resident gigabyte. Other servers on the same host need that processor now.
+     * Gives an exiting process the lowest priority. Its last thread keeps a CPU busy freeing memory, for about 90 ms
+     * per resident gigabyte, and other servers on the host need that CPU now.
      */
     public void lowerPriority() {
         try {
@@ -353,8 +361,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     /**
-     * Raises the priority of the process's first thread above the caller's, if the agent may (CAP_SYS_NICE). This is for a server that
-     * does all its work in that thread, while it has little time to answer.
+     * Raises the priority of the process's main thread above the caller's, if permitted (CAP_SYS_NICE). For a server
+     * that does all its work in that thread and must respond quickly.
      *
      * @return an action that restores the former priority, once all callers of this method are done
      */
@@ -378,7 +386,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             if (boostCount == 0 && pollExit() == null) {
                 int boostedNiceness = Niceness.ofThread(pid);
                 Niceness.setThread(pid, nicenessBefore);
-                // One that it has made meanwhile, for a snapshot, would go before everybody for minutes.
+                // A child forked meanwhile, such as for a snapshot, inherits the boost and would keep it for minutes.
                 for (int child : children()) {
                     if (Niceness.ofThread(child) == boostedNiceness) {
                         Niceness.setThread(child, nicenessBefore);
@@ -390,7 +398,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         }
     }
 
-    /** The child processes of the process's first thread; empty if the kernel doesn't list them (CONFIG_PROC_CHILDREN). */
+    /** The child processes of the main thread; empty if the kernel does not list them (CONFIG_PROC_CHILDREN). */
     private int[] children() throws IOException {
         Path file = Path.of("/proc/" + pid + "/task/" + pid + "/children");
         String pids = Files.exists(file) ? Files.readString(file).strip() : "";
@@ -399,7 +407,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 : Arrays.stream(pids.split(" ", -1)).mapToInt(Integer::parseInt).toArray();
     }
 
-    /** Lets go of the process. {@link #exitReason} keeps what was last seen. */
+    /** Closes the handle. {@link #exitReason} keeps its last value. */
     @Override
     public synchronized void close() {
         if (!closed) {

@@ -57,10 +57,10 @@ public final class SqlProcessLocator {
     }
 
     /**
-     * The pid of the server that works in the data directory, also before it listens; -1 if there is none. A server changes into its
-     * data directory at the beginning of its startup.
+     * The pid of the server whose working directory is the data directory, even before it listens; -1 if there is none.
+     * A server changes into its data directory early in its startup.
      *
-     * @throws IOException if none was found, and the agent may not inspect some server process
+     * @throws IOException if none was found, and the agent is not permitted to inspect some server process
      */
     public int findByDataDirectory() throws IOException {
         AccessDeniedException denied = null;
@@ -112,8 +112,9 @@ public final class SqlProcessLocator {
     }
 
     /**
-     * The pid of the only server process that this pid file names; -1 if there is none. If the agent may inspect the process, it must
-     * also work in the data directory: servers in containers have equal paths and pids.
+     * The pid of the only server process that matches this pid file; -1 if there is none. If the agent can inspect the
+     * process, its working directory must also be the data directory: servers in containers have identical paths and
+     * pids.
      *
      * @param pidFile the server's {@code @@pid_file}
      */

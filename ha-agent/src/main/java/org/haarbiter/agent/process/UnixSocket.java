@@ -10,12 +10,12 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * A stream to the local server, with a time limit on every wait, and with the server's pid. Java's own socket has neither.
- * Threads: one at a time, but {@link #shutdown} from any.
+ * A Unix socket connection to the local server, with a timeout on every wait and access to the peer's pid. The JDK's
+ * socket has neither. Not thread-safe, except for {@link #shutdown}.
  *
- * <p>This class uses JNA, which the agent needs anyway for pidfds and netlink. junixsocket 2.10.1 also provides the peer's pid, but its
- * first connection loads a second native library, 270 classes and 3.6 MB of resident memory, and takes 135 ms of CPU time (measured with
- * the agent's JVM flags). That would delay fencing after the agent's exit.
+ * <p>This class uses JNA, which the agent needs anyway for pidfds and netlink. junixsocket 2.10.1 also provides the
+ * peer's pid, but its first connection loads a second native library, 270 classes and 3.6 MB of resident memory, and
+ * takes 135 ms of CPU time (measured with the agent's JVM flags). That would delay fencing after the agent's exit.
  */
 public final class UnixSocket implements AutoCloseable {
     private static final int AF_UNIX = 1;
@@ -35,11 +35,11 @@ public final class UnixSocket implements AutoCloseable {
     }
 
     /**
-     * Connects; never waits.
+     * Connects without blocking.
      *
-     * @throws NoSuchFileException where there is no such socket
-     * @throws ConnectException where nobody listens at it
-     * @throws IOException for everything else; a queue of connections that is full, among others
+     * @throws NoSuchFileException if there is no such socket
+     * @throws ConnectException if no process listens on it
+     * @throws IOException for other failures, including a full listen queue
      */
     public static UnixSocket connect(Path path) throws IOException {
         byte[] name = path.toString().getBytes(StandardCharsets.UTF_8);
@@ -82,9 +82,9 @@ public final class UnixSocket implements AutoCloseable {
     }
 
     /**
-     * Reads the bytes that are available.
+     * Reads the available bytes.
      *
-     * @return number of bytes, at least 1; 0 when the deadline (by {@link System#nanoTime}) passed before any came
+     * @return the number of bytes read; 0 if the deadline ({@link System#nanoTime}) passed before any arrived
      * @throws EOFException at the end of the stream
      */
     public int read(byte[] destination, int offset, int length, long deadlineNanos) throws IOException {
@@ -107,9 +107,9 @@ public final class UnixSocket implements AutoCloseable {
     }
 
     /**
-     * Writes everything.
+     * Writes all the bytes.
      *
-     * @throws IOException also when the deadline passes before all is written: the stream is then of no use any more
+     * @throws IOException also if the deadline passes first, which leaves the stream unusable
      */
     public void write(byte[] source, int length, long deadlineNanos) throws IOException {
         int sent = 0;
@@ -148,13 +148,13 @@ public final class UnixSocket implements AutoCloseable {
         }
     }
 
-    /** Makes a wait in another thread end at once. */
+    /** Unblocks any thread that is waiting on this socket. */
     public synchronized void shutdown() {
         if (!closed) {
             try {
                 LibC.shutdown(fd, 2);
             } catch (LastErrorException e) {
-                // The other end has already gone: the wait ends by itself.
+                // The peer has already disconnected, which ends the wait anyway.
                 return;
             }
         }

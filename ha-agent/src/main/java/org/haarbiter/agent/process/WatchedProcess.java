@@ -2,25 +2,25 @@ package org.haarbiter.agent.process;
 
 import org.jspecify.annotations.Nullable;
 
-/** One run of a server, as far as a probe must know it: {@link ServerProcess} on a real host. Thread-safe. */
+/** The view of a server process that a probe needs; {@link ServerProcess} on a real host. Thread-safe. */
 public interface WatchedProcess {
     /** The process id. */
     int pid();
 
-    /** A name of this run that no other run has, over restarts and boots. */
+    /** An identifier of this process that is unique across restarts and reboots. */
     String instance();
 
-    /** The evidence of the process's end as last seen, without a new check; null while none was seen. */
+    /** The last observed exit reason, without a new check; null if no exit was observed. */
     @Nullable
     String exitReason();
 
-    /** Checks now. Returns the evidence of the process's end; null while it can run. */
+    /** Checks the process now. Returns the exit reason; null if it has not exited. */
     @Nullable
     String pollExit();
 
-    /** True if a signal has stopped the process: it does nothing until another lets it go on. */
+    /** True if a signal has stopped the process. It does not run until it receives SIGCONT. */
     boolean isStopped();
 
-    /** The processor time that all threads of the process have had, in ms; -1 if it can't be read. */
+    /** The CPU time of all threads of the process, in ms; -1 if it cannot be read. */
     long cpuMillis();
 }

@@ -1,4 +1,7 @@
-/** The server's process as the kernel shows it: its identity, whether it is ending, its connections, and killing it. Linux only. */
+/**
+ * Monitors the server's process through the kernel: identifies it, detects its exit, resets its connections and kills
+ * it. Linux only.
+ */
 @NullMarked
 package org.haarbiter.agent.process;
 

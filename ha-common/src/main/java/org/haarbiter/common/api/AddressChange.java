@@ -1,10 +1,11 @@
 package org.haarbiter.common.api;
 
 /**
- * A server address that a member's agent reports instead of the one in the Raft log. Both addresses are {@code HOST:PORT}.
+ * A server address reported by a member's agent that differs from the one in the Raft log. Both addresses are
+ * {@code HOST:PORT}.
  *
- * @param member the member's name
- * @param site the member's site in the log; may be left out in a request, which ignores it
+ * @param member the member name
+ * @param site the member's site in the log; optional and ignored in a request
  * @param from the address in the log
  * @param to the address that the agent reports
  */

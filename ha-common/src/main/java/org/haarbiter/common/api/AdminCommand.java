@@ -4,45 +4,47 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A manual act, as {@code POST /v1/commands} takes it; {@link AdminCommandBinder} reads and writes its JSON. Unless stated otherwise, an
- * operator may ask for it, a group is a database group, and a member is one of its servers.
+ * An operator command, as accepted by {@code POST /v1/commands}. {@link AdminCommandBinder} converts it to and from
+ * JSON. Unless stated otherwise, a command requires the operator role, a group is a database group, and a member is one
+ * of its servers.
  */
 public sealed interface AdminCommand {
     /** The requester, {@code user@host}. */
     String actor();
 
-    /** The reason for the act; never blank. */
+    /** The reason for the command; never blank. */
     String reason();
 
-    /** The database group or endpoint group that the command names; null if it names none. */
+    /** The target database group or endpoint group; null if the command has none. */
     default @Nullable String group() {
         return null;
     }
 
-    /** The epoch at which the group must be, or the command is rejected; 0 for any. */
+    /** The required epoch of the group, or 0 for any. The command is rejected on a mismatch. */
     default long expectedEpoch() {
         return 0;
     }
 
-    /** The acts that only an admin may ask for. */
+    /** Commands that require the admin role. */
     sealed interface AdminOnly extends AdminCommand {}
 
     /**
-     * Make a member the primary: by a switchover if the current primary is healthy, otherwise by a failover. In a group that is not
-     * adopted, it designates the primary.
+     * Makes a member the primary: by switchover if the current primary is healthy, otherwise by failover. In a group
+     * that is not adopted, designates the primary.
      *
-     * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
-     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param acceptDataLoss proceed even if acknowledged writes may be lost
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
     record Promote(String group, String member, boolean acceptDataLoss, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
     /**
-     * Move the primary of a healthy group.
+     * Switches over the primary of a healthy group.
      *
-     * @param member the member that takes over; null for the best candidate
-     * @param expectedEpoch refuse the switch unless the group is at this epoch; 0 for any. A scheduled switchover ignores it
-     * @param scheduledAtMillis the time of the switch; 0 for now
+     * @param member the new primary; null for the best candidate
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any. Ignored by a scheduled
+     *     switchover
+     * @param scheduledAtMillis the time of the switchover; 0 for now
      */
     record Switchover(
             String group,
@@ -53,15 +55,15 @@ public sealed interface AdminCommand {
             String reason)
             implements AdminCommand {}
 
-    /** Cancel the scheduled switch. */
+    /** Cancels the scheduled switchover. */
     record CancelSwitchover(String group, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Replace the primary now, as if it were lost.
+     * Replaces the primary immediately, as if it had failed.
      *
-     * @param member the member that takes over; null for the best candidate
-     * @param acceptDataLoss go on where it can't be proved that no acknowledged write is lost
-     * @param expectedEpoch refuse the failover unless the group is at this epoch; 0 for any
+     * @param member the new primary; null for the best candidate
+     * @param acceptDataLoss proceed even if acknowledged writes may be lost
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
     record Failover(
             String group,
@@ -72,100 +74,100 @@ public sealed interface AdminCommand {
             String reason)
             implements AdminCommand {}
 
-    /** Let another member take over from this member. */
+    /** Moves the primary role from this member to another. */
     record Demote(String group, String member, String actor, String reason) implements AdminCommand {}
 
-    /** Prove that the group can switch, by a planned switch. */
+    /** Runs a switchover as a drill. */
     record Drill(String group, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Prove that the group can switch, by killing the primary's server.
+     * Kills the primary's server as a failover drill.
      *
-     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
     record DrillKill(String group, long expectedEpoch, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Take a replica out of service.
+     * Takes a replica out of service.
      *
-     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
     record Fence(String group, String member, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
-    /** Put a fenced replica back into service. */
+    /** Returns a fenced replica to service. */
     record Unfence(String group, String member, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Replace a member's data by a copy.
+     * Replaces a member's data with a donor's.
      *
-     * @param donor the member to copy from; null for the best
-     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param donor the donor member; null for the best one
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
     record Rebuild(String group, String member, @Nullable String donor, long expectedEpoch, String actor, String reason)
             implements AdminCommand {}
 
-    /** Acknowledge the failovers of a group. */
+    /** Acknowledges a group's failovers. */
     record Ack(String group, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Write the reason into the switch log, and change nothing.
+     * Records the reason in the audit log without changing anything.
      *
-     * @param epoch the switch that the note is about; 0 for the newest
+     * @param epoch the switch that the note refers to; 0 for the latest
      */
     record Note(String group, long epoch, String actor, String reason) implements AdminCommand {}
 
     /**
-     * Stop everything automatic: for a group, a data centre, or the whole fleet where neither is given.
+     * Pauses all automation for a group, a site, or the whole fleet if neither is given.
      *
-     * @param durationMillis the longest duration of the pause; 0 until somebody ends it
+     * @param durationMillis the maximum duration of the pause; 0 until an operator resumes
      */
     record Pause(@Nullable String group, @Nullable SiteSpec site, long durationMillis, String actor, String reason)
             implements AdminCommand {}
 
-    /** End the pause of a group, a data centre, or the whole fleet. */
+    /** Ends the pause of a group, a site, or the whole fleet. */
     record Resume(@Nullable String group, @Nullable SiteSpec site, String actor, String reason)
             implements AdminCommand {}
 
     /**
-     * Begin a downtime, to work on a replica.
+     * Starts a maintenance downtime for a replica.
      *
-     * @param durationMillis the longest duration of the downtime
+     * @param durationMillis the maximum duration of the downtime
      */
     record StartDowntime(String group, String member, long durationMillis, String actor, String reason)
             implements AdminCommand {}
 
-    /** End a replica's downtime. */
+    /** Ends a replica's downtime. */
     record EndDowntime(String group, String member, String actor, String reason) implements AdminCommand {}
 
-    /** A step of the evacuation of a site, or of its failback. */
+    /** A step of a site evacuation or failback. */
     sealed interface SiteScoped extends AdminCommand {
         /** The site. */
         SiteSpec site();
     }
 
-    /** Move the primaries of a data centre elsewhere. */
+    /** Moves all primaries out of a site. */
     record Evacuate(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
-    /** Stop an evacuation or a return: move no further group. */
+    /** Stops an evacuation or failback, so that no more groups are moved. */
     record StopEvacuation(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
-    /** Move the primaries back to an evacuated data centre. */
+    /** Moves primaries back to an evacuated site. */
     record Failback(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
-    /** End an evacuation, and leave the primaries where they are. */
+    /** Ends an evacuation without moving the primaries back. */
     record EndEvacuation(SiteSpec site, String actor, String reason) implements SiteScoped {}
 
     /**
-     * Read all DNS records back and write what differs.
+     * Verifies all DNS records and rewrites those that differ.
      *
      * @param group null for all groups
      */
     record RepairDns(@Nullable String group, String actor, String reason) implements AdminCommand {}
 
-    /** An act on one endpoint, which is the {@code member} of a group of endpoints. */
+    /** A command on one endpoint, the {@code member} of an endpoint group. */
     sealed interface EndpointScoped extends AdminCommand {
-        /** The group of endpoints. */
+        /** The endpoint group. */
         @Override
         String group();
 
@@ -173,31 +175,31 @@ public sealed interface AdminCommand {
         String member();
     }
 
-    /** Send no clients to an endpoint. */
+    /** Stops sending clients to an endpoint. */
     record DrainEndpoint(String group, String member, String actor, String reason) implements EndpointScoped {}
 
-    /** End the draining of an endpoint. */
+    /** Stops draining an endpoint. */
     record UndrainEndpoint(String group, String member, String actor, String reason) implements EndpointScoped {}
 
-    /** Leave an endpoint in or out, as it is now, whatever the checks find. */
+    /** Freezes an endpoint in its current state, up or down, regardless of health checks. */
     record OverrideEndpoint(String group, String member, String actor, String reason) implements EndpointScoped {}
 
-    /** Take an endpoint in, and leave it in. */
+    /** Forces an endpoint up. */
     record OverrideEndpointUp(String group, String member, String actor, String reason) implements EndpointScoped {}
 
-    /** Take an endpoint out, and leave it out. */
+    /** Forces an endpoint down. */
     record OverrideEndpointDown(String group, String member, String actor, String reason) implements EndpointScoped {}
 
-    /** End any of the three kinds of hold on an endpoint. */
+    /** Clears any of the three kinds of endpoint override. */
     record ClearEndpointOverride(String group, String member, String actor, String reason) implements EndpointScoped {}
 
-    /** Change a group's policy. */
+    /** Changes a group's policy. */
     record SetPolicy(String group, PolicyPatch policy, String actor, String reason) implements AdminOnly {}
 
     /**
-     * Announce a group whose agents are still to report.
+     * Registers a group whose agents have not reported yet.
      *
-     * @param policy the differences from the default policy of such groups; null for none
+     * @param policy overrides of the default policy for such groups; null for none
      */
     record RegisterGroup(
             String group,
@@ -206,40 +208,41 @@ public sealed interface AdminCommand {
             String actor,
             String reason) implements AdminOnly {}
 
-    /** Forget a group that is gone for good, or expect it no more. */
+    /** Deletes a decommissioned group, or cancels its registration. */
     record DeleteGroup(String group, String actor, String reason) implements AdminOnly {}
 
     /**
-     * The first step of a group's move to this cluster: neither adopt it nor answer its agents.
+     * The first step of moving a group to this cluster, which then neither adopts the group nor responds to its agents.
      *
-     * @param from the cluster that has it
-     * @param epoch its epoch there
+     * @param from the cluster that owns the group
+     * @param epoch the group's epoch in that cluster
      */
     record ReserveGroup(String group, String from, long epoch, String actor, String reason) implements AdminOnly {}
 
     /**
-     * The second step of a group's move, in the cluster that has it: give it up, and leave its DNS names as they are.
+     * The second step of moving a group: the owning cluster releases it and leaves its DNS records unchanged.
      *
-     * @param to the cluster that is to take it over
-     * @param expectedEpoch refuse the act unless the group is at this epoch; 0 for any
+     * @param to the cluster that will take the group over
+     * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
     record ReleaseGroup(String group, String to, long expectedEpoch, String actor, String reason)
             implements AdminOnly {}
 
     /**
-     * The last step of a group's move to this cluster. The sender vouches that the other cluster has released it.
+     * The last step of moving a group to this cluster. The caller asserts that the other cluster has released it.
      *
-     * @param force go on even if the group can't be adopted at once
+     * @param force proceed even if the group cannot be adopted immediately
      */
     record TakeOverGroup(String group, boolean force, String actor, String reason) implements AdminOnly {}
 
-    /** Forget a replica that is gone for good. */
+    /** Removes a decommissioned replica. */
     record RemoveMember(String group, String member, String actor, String reason) implements AdminOnly {}
 
     /**
-     * Record new addresses of a group's members, all or none. Rejected unless each old address is in the log and each new one is reported.
+     * Atomically records new addresses for a group's members. Rejected unless every old address is in the log and every
+     * new one is reported by an agent.
      *
-     * @param changes at least one, and at most one for each member
+     * @param changes at least one, and at most one per member
      */
     record ConfirmAddresses(String group, List<AddressChange> changes, String actor, String reason)
             implements AdminOnly {
@@ -255,56 +258,57 @@ public sealed interface AdminCommand {
         TrafficClassSpec trafficClass();
     }
 
-    /** Set a traffic class. */
+    /** Sets a traffic class. */
     record SetTrafficClass(String group, TrafficClassSpec trafficClass, String actor, String reason)
             implements TrafficClassScoped {}
 
-    /** Remove the traffic class of this name. */
+    /** Removes the traffic class with this name. */
     record RemoveTrafficClass(String group, TrafficClassSpec trafficClass, String actor, String reason)
             implements TrafficClassScoped {}
 
-    /** Set the DNS records of a name and type. */
+    /** Sets the DNS records of a name and type. */
     record SetRecords(DnsRecordSpec records, String actor, String reason) implements AdminOnly {}
 
-    /** Remove the DNS records of a name and type. */
+    /** Removes the DNS records of a name and type. */
     record RemoveRecords(DnsRecordSpec records, String actor, String reason) implements AdminOnly {}
 
-    /** Set a group of endpoints. */
+    /** Creates or updates an endpoint group. */
     record SetEndpoints(String group, EndpointGroupSpec endpoints, String actor, String reason) implements AdminOnly {}
 
-    /** Remove a group of endpoints. */
+    /** Removes an endpoint group. */
     record RemoveEndpoints(String group, String actor, String reason) implements AdminOnly {}
 
-    /** An act on one master, whose Raft address is the {@code member}. */
+    /** A command on one master, whose Raft address is the {@code member}. */
     sealed interface MasterScoped extends AdminOnly {
         /** The master's Raft address, {@code HOST:PORT}. */
         String member();
     }
 
-    /** Let a master join the quorum. */
+    /** Adds a master to the quorum. */
     record AddMaster(String member, String actor, String reason) implements MasterScoped {}
 
-    /** Let a master leave the quorum. */
+    /** Removes a master from the quorum. */
     record RemoveMaster(String member, String actor, String reason) implements MasterScoped {}
 
-    /** Let this master lead. */
+    /** Transfers leadership to this master. */
     record TransferLeader(String member, String actor, String reason) implements MasterScoped {}
 
-    /** A step of {@link RepairDns}, which the leader issues itself. The API does not accept these commands. */
+    /** A step of {@link RepairDns}, issued by the leader. The API does not accept these commands. */
     sealed interface Internal extends AdminCommand {}
 
     /**
-     * Continue with the same primary above the epoch of the group's DNS records, so that the zone accepts updates again.
+     * Raises the group's epoch above that of its DNS records, without changing the primary, so that the zone accepts
+     * updates again.
      *
-     * @param dnsEpoch the epoch that the zone holds
+     * @param dnsEpoch the epoch stored in the zone
      */
     record RaiseEpoch(String group, long dnsEpoch, String actor, String reason) implements Internal {}
 
     /**
-     * Raise the zone's serial number and the epochs of endpoint groups to the wall clock's seconds. That exceeds any log index, and
-     * what an earlier such command set.
+     * Raises the zone serial and the epochs of endpoint groups to the wall-clock time in seconds. That exceeds any log
+     * index and any value set by an earlier such command.
      *
-     * @param dnsEpoch the highest epoch that the zone holds for an endpoint group; 0 if none is known
+     * @param dnsEpoch the highest endpoint group epoch stored in the zone; 0 if unknown
      */
     record RaiseSerial(long dnsEpoch, String actor, String reason) implements Internal {}
 }

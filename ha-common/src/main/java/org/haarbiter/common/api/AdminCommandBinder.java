@@ -20,12 +20,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes acts as JSON. The object has the components of an {@link AdminCommand}, and the act's word as {@code command}. The word is
- * the record's name in lower case with hyphens. A field that is null, false, 0 or an empty text may be left out. An unknown
- * field is an error. Stateless.
+ * Converts commands to and from JSON. The object has the components of an {@link AdminCommand} and a {@code command}
+ * field with the record's name in lower case with hyphens. A field that is null, false, 0 or an empty string may be
+ * omitted. An unknown field is an error. Stateless.
  */
 public final class AdminCommandBinder {
-    /** The field with the act's word. */
+    /** The field that holds the command name. */
     public static final String ACTION = "command";
 
     private static final int MAX_TEXT_LENGTH = 1_000;
@@ -33,12 +33,12 @@ public final class AdminCommandBinder {
 
     private AdminCommandBinder() {}
 
-    /** All acts by their words. */
+    /** All command types by name. */
     public static SortedMap<String, Class<? extends AdminCommand>> typesByAction() {
         return TYPES;
     }
 
-    /** The word that names an act. */
+    /** Returns the name of a command. */
     public static String action(AdminCommand command) {
         return action(command.getClass());
     }
@@ -65,7 +65,7 @@ public final class AdminCommandBinder {
         }
     }
 
-    /** The JSON of an act, without the fields that may be left out. */
+    /** Serializes a command, omitting empty fields. */
     public static ObjectNode write(AdminCommand command) {
         ObjectMapper mapper = new ObjectMapper().setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
         ObjectNode json = mapper.createObjectNode().put(ACTION, action(command));
@@ -86,9 +86,9 @@ public final class AdminCommandBinder {
     }
 
     /**
-     * The kind of act that a request asks for. The rest of the request isn't checked.
+     * Returns the command type of a request, without validating its other fields.
      *
-     * @throws IllegalArgumentException with what is wrong
+     * @throws IllegalArgumentException if the command name is missing or unknown
      */
     public static Class<? extends AdminCommand> commandType(ObjectNode request) {
         JsonNode action = request.path(ACTION);
@@ -101,9 +101,9 @@ public final class AdminCommandBinder {
     }
 
     /**
-     * Reads a request.
+     * Parses a request.
      *
-     * @throws IllegalArgumentException with what is wrong: the field, its value, and what it must be
+     * @throws IllegalArgumentException if it is invalid; the message gives the field, its value and the constraint
      */
     public static AdminCommand read(ObjectNode request) {
         Class<? extends AdminCommand> type = commandType(request);
@@ -112,7 +112,7 @@ public final class AdminCommandBinder {
         String action = action(type);
         AdminCommand command = type.cast(readRecord(type, action, "", fields));
         for (RecordComponent component : type.getRecordComponents()) {
-            // A member must have a name; that a text may be left out, only its own record can say.
+            // A string component is required unless its record declares it nullable.
             if (component.getType() == String.class
                     && !isOptional(component)
                     && "".equals(componentValue(command, component))) {
@@ -201,7 +201,7 @@ public final class AdminCommandBinder {
     /**
      * Reads one value from JSON.
      *
-     * @param verbatim true if texts are taken as they are, not stripped
+     * @param verbatim true to keep leading and trailing whitespace in strings
      */
     private static Object readValue(Type type, String action, String field, JsonNode json, boolean verbatim) {
         if (type instanceof ParameterizedType generic) {
@@ -274,7 +274,7 @@ public final class AdminCommandBinder {
         return values;
     }
 
-    /** Shortens a text for a message, which goes back to the sender and perhaps into a log. */
+    /** Truncates a string for an error message, which is returned to the client and may be logged. */
     private static String abbreviate(String text) {
         return text.length() > 100 ? text.substring(0, 100) + "..." : text;
     }

@@ -35,7 +35,7 @@ import org.haarbiter.common.protocol.FormatVersion;
 public record Backup(
         int formatVersion, String cluster, long index, long timestampMillis, int groups, String state, String sha256) {
 
-    /** Creates a backup of this build's format version from an encoded state. */
+    /** Creates a backup in the current format version from an encoded state. */
     public static Backup of(String cluster, long index, long timestampMillis, int groups, byte[] state) {
         ByteArrayOutputStream compressed = new ByteArrayOutputStream();
         try (OutputStream out = new GZIPOutputStream(compressed)) {

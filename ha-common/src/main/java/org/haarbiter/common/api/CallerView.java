@@ -6,15 +6,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The caller's identity, and what a console needs to know of its master. {@code GET /v1/me}.
+ * The caller's identity, and the master's console settings. {@code GET /v1/me}.
  *
- * @param name the name that a certificate or a token proves; empty if no proof is required
+ * @param name the name authenticated by a certificate or token; empty if authentication is not required
  * @param role {@code viewer}, {@code operator} or {@code admin}
- * @param requiredRoles for each act that the caller may not give, the role that it needs
- * @param session true if the caller is known by the console's cookie
- * @param address the console's address for links, without a path; empty if the settings have none
- * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
- * @param clusters the other clusters whose status is at {@code /v1/clusters/NAME}
+ * @param requiredRoles the required role for each command that the caller may not run
+ * @param session true if the caller was authenticated by the console's cookie
+ * @param address the console's base URL for links, without a path; empty if not configured
+ * @param links URLs of other tools by title, with {@code {group}}, {@code {member}} or {@code {site}} placeholders
+ * @param clusters the other clusters whose status is available at {@code /v1/clusters/NAME}
  */
 public record CallerView(
         String name,

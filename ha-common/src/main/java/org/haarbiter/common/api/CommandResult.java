@@ -1,11 +1,11 @@
 package org.haarbiter.common.api;
 
 /**
- * The result of a manual act.
+ * The result of an operator command.
  *
- * @param accepted true if the act is committed; otherwise nothing was changed
- * @param message what begins, or why the act was refused and what to do
- * @param epoch the epoch of the switch that begins, or the group's; 0 if the act isn't about a group, or was refused
+ * @param accepted true if the command was committed; otherwise nothing changed
+ * @param message what was started, or the reason for the rejection and the remedy
+ * @param epoch the epoch of the started switch, or of the group; 0 if the command has no group or was rejected
  * @param index the entry's index in the Raft log; 0 if there is no entry
  */
 public record CommandResult(boolean accepted, String message, long epoch, long index) {}

@@ -3,15 +3,15 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * A group's DNS names.
+ * A group's DNS records.
  *
- * @param state {@code served} (every authoritative server shows the present epoch), {@code pending} or {@code none} (the
- *     arbiter keeps no DNS for the group)
- * @param epoch the epoch at which the names are wanted; 0 if none are wanted
- * @param publishedEpoch the newest epoch that every server was read back with
- * @param detail a sentence while the names are pending: what stands in the way, and what to do
- * @param desired the names and their addresses
- * @param servers what each authoritative server says
+ * @param state {@code served} (every authoritative server serves the current epoch), {@code pending} or {@code none}
+ *     (the arbiter does not manage DNS for the group)
+ * @param epoch the epoch of the desired records; 0 if there are none
+ * @param publishedEpoch the latest epoch verified on every server
+ * @param detail while pending, the cause and the remedy
+ * @param desired the desired names and their addresses
+ * @param servers the verification result of each authoritative server
  */
 public record DnsNamesView(
         String state, long epoch, long publishedEpoch, String detail, List<Name> desired, List<Server> servers) {
@@ -22,18 +22,19 @@ public record DnsNamesView(
         servers = List.copyOf(servers);
     }
 
-    /** The view for a group whose DNS isn't kept, or isn't known. */
+    /** The view of a group whose DNS records are unmanaged or unknown. */
     public static DnsNamesView none() {
         return new DnsNamesView("none", 0, 0, "", List.of(), List.of());
     }
 
     /**
-     * One name.
+     * One DNS name.
      *
      * @param name relative to the zone
-     * @param addresses the addresses that the name shall hold; empty if the name must not exist
-     * @param ttlSeconds how long resolvers may keep the name
-     * @param rule for a traffic class, which members the name leads to, as a sentence; empty for the group's own names
+     * @param addresses the desired addresses; empty if the name must not exist
+     * @param ttlSeconds the TTL
+     * @param rule for a traffic class, a description of the members that the name resolves to; empty for the group's
+     *     own names
      */
     public record Name(String name, List<String> addresses, int ttlSeconds, String rule) {
         /** Copies the list. */
@@ -43,13 +44,13 @@ public record DnsNamesView(
     }
 
     /**
-     * What one authoritative server says.
+     * The verification result of one authoritative server.
      *
      * @param server its address
      * @param state {@code matches}, {@code differs} or {@code unreachable}
-     * @param detail what differs, or why it couldn't be asked; empty where it matches
-     * @param differences name by name, where it differs
-     * @param readAtMillis when the server was asked
+     * @param detail what differs, or why the query failed; empty on a match
+     * @param differences the differences per name
+     * @param readAtMillis when the server was queried
      */
     public record Server(String server, String state, String detail, List<Difference> differences, long readAtMillis) {
         /** Copies the list. */
@@ -59,10 +60,10 @@ public record DnsNamesView(
     }
 
     /**
-     * The difference between what a DNS server serves under a name and what it should serve.
+     * The difference between the served and the desired records of a name.
      *
      * @param name relative to the zone
-     * @param desired the wanted records, as text for people; {@code none} where there must be nothing
+     * @param desired the desired records in human-readable form; {@code none} if there must be none
      * @param served the served records, in the same form
      */
     public record Difference(String name, String desired, String served) {}

@@ -3,14 +3,15 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * The DNS that the masters keep. {@code GET /v1/dns}.
+ * The DNS zone managed by the masters. {@code GET /v1/dns}.
  *
- * @param zone the zone; empty where the masters keep none
- * @param description what keeps the zone, and where, as text for people; empty where there is no zone
+ * @param zone the zone; empty if the masters manage none
+ * @param description a human-readable description of the provider and its location; empty if there is no zone
  * @param provider how and where the zone is updated
- * @param templates the forms of a group's write name and read name, such as <code>{group}-rw</code>; empty where there is no zone
- * @param groups the DNS names of each group, sorted by group name; only one group's if one was asked for
- * @param records the records that operators have put into the zone; empty where one group was asked for
+ * @param templates the templates of a group's write and read names, such as <code>{group}-rw</code>; empty if there is
+ *     no zone
+ * @param groups each group's DNS records, sorted by group name; only the requested group's if one was given
+ * @param records the static records added by operators; empty if one group was requested
  */
 public record DnsView(
         String zone,
@@ -34,7 +35,7 @@ public record DnsView(
      *     file or in their embedded DNS server, or if there is no zone
      */
     public record Provider(Kind kind, String server) {
-        /** The masters keep no zone. */
+        /** The masters manage no zone. */
         public static final Provider NONE = new Provider(Kind.NONE, "");
 
         /** The values of the setting {@code dns.provider}. */
@@ -48,10 +49,10 @@ public record DnsView(
     }
 
     /**
-     * A group's names.
+     * A group's DNS records.
      *
      * @param group the group
-     * @param dns as in {@link GroupView}; {@code state} is {@code none} where nothing is known of them yet
+     * @param dns as in {@link GroupView}; {@code state} is {@code none} while the records are unknown
      */
     public record GroupDns(String group, DnsNamesView dns) {}
 
@@ -60,9 +61,9 @@ public record DnsView(
      *
      * @param name relative to the zone
      * @param type such as {@code A}
-     * @param region the region whose clients get these records; empty for every region that has no records of its own
-     * @param ttlSeconds how long resolvers may keep the records
-     * @param values the records' data, in the form of a zone file
+     * @param region the region whose clients get these records; empty for all regions without their own records
+     * @param ttlSeconds the TTL
+     * @param values the record data in zone file format
      */
     public record Records(String name, String type, String region, int ttlSeconds, List<String> values) {
         /** Copies the list. */
@@ -71,7 +72,10 @@ public record DnsView(
         }
     }
 
-    /** True if the other masters would go on keeping these masters' names: both update the same server in the same way, or have no zone. */
+    /**
+     * Whether the other cluster could take over this cluster's DNS records: both update the same server in the same
+     * way, or neither has a zone.
+     */
     public boolean sharesZoneWith(DnsView other) {
         boolean local = provider.kind() == Provider.Kind.ZONE_FILE || provider.kind() == Provider.Kind.EMBEDDED;
         return !local

@@ -8,14 +8,15 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a group of endpoints, as {@code set-endpoints} names them and {@code GET /v1/endpoints/NAME} shows them.
+ * The settings of an endpoint group, as given to {@code set-endpoints} and returned by {@code GET /v1/endpoints/NAME}.
  *
- * @param ttlSeconds how long resolvers may keep the name, 0 to 86400
- * @param mode {@code all}: the name holds every served endpoint; {@code first}: only the served endpoints with the lowest order
- * @param minHealthy with fewer healthy endpoints than this, none is taken out; 0 to the number of endpoints
+ * @param ttlSeconds the TTL, 0 to 86400
+ * @param mode {@code all}: the name resolves to every served endpoint; {@code first}: only to those with the lowest
+ *     order
+ * @param minHealthy if fewer endpoints are healthy, none is removed; 0 to the number of endpoints
  * @param check how the masters probe each endpoint
- * @param loads the peak traffic of each region's clients, in the unit of the capacities; the empty name stands for clients
- *     of no region
+ * @param loads the peak traffic per client region, in the unit of the capacities; the empty key is for clients without
+ *     a region
  * @param endpoints by name, 1 to 64
  */
 @AllFieldsRequired
@@ -38,15 +39,17 @@ public record EndpointGroupSpec(
      *
      * @param kind {@code tcp}, {@code http}, {@code https} or {@code tls}
      * @param port 1 to 65535
-     * @param path with HTTP and HTTPS, the path that is requested; empty otherwise
-     * @param host the Host header and the name that a TLS server is asked for; empty for the address
-     * @param expectedStatus with HTTP and HTTPS, 100 to 599; 0 for any from 200 to 399
-     * @param expectedBody with HTTP and HTTPS, a text that the first 64 kB of the answer must contain; empty for anything
-     * @param verifyCertificate with HTTPS and TLS, whether the certificate must be of an authority that the masters trust, and for {@code host}
+     * @param path for HTTP and HTTPS, the request path; otherwise empty
+     * @param host the Host header and TLS server name; empty to use the address
+     * @param expectedStatus for HTTP and HTTPS, 100 to 599; 0 for any from 200 to 399
+     * @param expectedBody for HTTP and HTTPS, a string that must occur in the first 64 kB of the response; empty for
+     *     any
+     * @param verifyCertificate for HTTPS and TLS, whether the certificate must be issued for {@code host} by a CA that
+     *     the masters trust
      * @param intervalMillis 200 to 3600000
-     * @param timeoutMillis the time limit of the whole check, 50 to the interval
-     * @param rise the number of successes in a row that make the endpoint healthy, 1 to 100
-     * @param fall the number of failures in a row that make the endpoint unhealthy, 1 to 100
+     * @param timeoutMillis the timeout of the whole check, 50 to the interval
+     * @param rise the consecutive successes that mark the endpoint healthy, 1 to 100
+     * @param fall the consecutive failures that mark the endpoint unhealthy, 1 to 100
      */
     @AllFieldsRequired
     public record Check(
@@ -66,14 +69,17 @@ public record EndpointGroupSpec(
      * One endpoint.
      *
      * @param address a literal IPv4 or IPv6 address
-     * @param site its data centre; empty if none is given
+     * @param site its site; empty if not given
      * @param weight its share of the traffic relative to other endpoints, 1 to 1000
-     * @param order with {@code first}, the lower the better; 0 to 1000
-     * @param capacity the load that it can bear, 0 to 1000000000; 0 if none is given
+     * @param order in mode {@code first}, lower is preferred; 0 to 1000
+     * @param capacity its maximum load, 0 to 1000000000; 0 if not given
      */
     @AllFieldsRequired
     public record Endpoint(String address, String site, int weight, int order, long capacity) {
-        /** Returns the address in the form in which addresses are compared; null if it is not an IP address. Does no DNS lookup. */
+        /**
+         * Returns the canonical form of the address, for comparison; null if it is not an IP address. Does no DNS
+         * lookup.
+         */
         public @Nullable String canonicalAddress() {
             InetAddress parsed =
                     address.indexOf('%') >= 0 ? null : NetUtil.createInetAddressFromIpAddressString(address);

@@ -7,13 +7,14 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.Problem;
 
 /**
- * A group of endpoints. {@code GET /v1/endpoints/NAME}.
+ * An endpoint group. {@code GET /v1/endpoints/NAME}.
  *
- * @param name the group's name, which is also its name in the DNS, relative to the zone
- * @param settings the settings that an operator has made
- * @param endpoints in the order of their names
- * @param shares each endpoint's part of a region's traffic in thousandths, by region (empty name: clients of no region) and endpoint
- * @param problems worst first; empty while all endpoints are healthy
+ * @param name the group name, which is also its DNS name relative to the zone
+ * @param settings the configured settings
+ * @param endpoints sorted by name
+ * @param shares each endpoint's per-mille share of a region's traffic, by region (empty key: clients without a region)
+ *     and endpoint
+ * @param problems most severe first; empty while all endpoints are healthy
  */
 public record EndpointGroupView(
         String name,
@@ -34,16 +35,17 @@ public record EndpointGroupView(
      *
      * @param name its name in the group
      * @param address its address
-     * @param site its data centre; empty if none is given
+     * @param site its site; empty if not given
      * @param health the verdict of a quorum of masters: "healthy", "unhealthy" or "unchecked"
-     * @param sinceMillis the time of that verdict, on the then leader's wall clock
-     * @param healthReason what the masters said at that time
+     * @param sinceMillis the time of that verdict, by the wall clock of the leader at the time
+     * @param healthReason what the masters reported at that time
      * @param served whether clients may be sent to the endpoint
-     * @param override the manual order: {@code drained}, {@code forced up} or {@code forced down}; empty if there is none
-     * @param actor the operator who gave that order; empty if there is none
-     * @param reason the reason for that order; empty if there is none
-     * @param sharePerMille the endpoint's part of all traffic, in thousandths
-     * @param checkResults each master's present finding; empty where a follower is asked
+     * @param override the manual override: {@code drained}, {@code forced up} or {@code forced down}; empty if there is
+     *     none
+     * @param actor the operator who set the override; empty if there is none
+     * @param reason the reason for the override; empty if there is none
+     * @param sharePerMille the endpoint's per-mille share of all traffic
+     * @param checkResults each master's current result; empty in a follower's response
      */
     public record EndpointView(
             String name,
@@ -65,9 +67,9 @@ public record EndpointGroupView(
     }
 
     /**
-     * One master's finding about an endpoint.
+     * One master's health check result for an endpoint.
      *
-     * @param master the master's name
+     * @param master the master name
      * @param result "healthy", "unhealthy" or "unknown"
      * @param detail the result of the master's last check; empty if it reports none
      */

@@ -3,9 +3,9 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * All groups of endpoints. {@code GET /v1/endpoints}.
+ * All endpoint groups. {@code GET /v1/endpoints}.
  *
- * @param groups in the order of their names
+ * @param groups sorted by name
  */
 public record EndpointsView(List<EndpointGroupView> groups) {
     /** Copies the list. */

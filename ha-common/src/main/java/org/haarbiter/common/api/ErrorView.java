@@ -3,12 +3,13 @@ package org.haarbiter.common.api;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Why a request wasn't answered.
+ * An error response.
  *
- * @param error {@code bad-request}, {@code unauthenticated}, {@code forbidden}, {@code not-found}, {@code too-many-requests}, {@code not-leader}, {@code no-leader}, {@code overloaded},
- *     {@code timeout} or {@code fault}
- * @param message for an operator, with what to do
- * @param leader where the leader's admin API is, {@code HOST:PORT}; null where unknown
+ * @param error {@code bad-request}, {@code unauthenticated}, {@code forbidden}, {@code not-found},
+ *     {@code too-many-requests}, {@code not-leader}, {@code no-leader}, {@code overloaded}, {@code timeout} or
+ *     {@code fault}
+ * @param message a message for the operator, including the remedy
+ * @param leader the address of the leader's admin API, {@code HOST:PORT}; null if unknown
  */
 public record ErrorView(
         String error, String message, @Nullable String leader) {}

@@ -5,16 +5,16 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * One line of the switch log: one committed entry.
+ * One audit log event, which is one committed entry.
  *
  * @param index the entry's index in the Raft log
- * @param timestampMillis the leader's wall clock when it proposed the entry
+ * @param timestampMillis the leader's wall-clock time when it proposed the entry
  * @param group the group; empty for the whole fleet
  * @param epoch the group's epoch after the entry
  * @param kind e.g. {@code switch-started}
  * @param actor the rule or the operator
  * @param message what happened and why
- * @param details evidence, positions and times by name; times end in {@code _micros}
+ * @param details evidence, positions and times by key; keys of times end in {@code _micros}
  */
 public record EventView(
         long index,

@@ -1,12 +1,12 @@
 package org.haarbiter.common.api;
 
 /**
- * The goal that the leader has for a member.
+ * The leader's goal for a member.
  *
  * @param role {@code observe}, {@code primary}, {@code replica}, {@code sealed}, {@code fenced} or {@code drained}
  * @param epoch the epoch of the goal
- * @param source the server that the member shall follow; empty for none
- * @param targetPosition the position a primary must have applied before it opens; empty for none
- * @param reason the sentence an operator reads
+ * @param source the server to replicate from; empty for none
+ * @param targetPosition the position that a primary must apply before it enables writes; empty for none
+ * @param reason an explanation for the operator
  */
 public record GoalView(String role, long epoch, String source, String targetPosition, String reason) {}

@@ -3,15 +3,15 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * A group whose agents are still to report, as {@code register-group} announces it.
+ * A group whose agents have not reported yet, as given to {@code register-group}.
  *
- * @param engine {@code mysql}, {@code mariadb} or {@code redis}: what its agents will say
- * @param positionKind how its positions compare: {@code mysql_gtid}, {@code mariadb_gtid} or {@code replication_offset}
+ * @param engine the engine that its agents will report: {@code mysql}, {@code mariadb} or {@code redis}
+ * @param positionKind the type of its positions: {@code mysql_gtid}, {@code mariadb_gtid} or {@code replication_offset}
  * @param members the addresses of all its servers, {@code HOST:PORT}; 1 to {@value #MAX_MEMBERS}
  */
 public record GroupRegistration(String engine, String positionKind, List<String> members) {
 
-    /** The most servers that a group can be announced with. */
+    /** The maximum number of servers in a registration. */
     public static final int MAX_MEMBERS = 64;
 
     /** Copies the list. */

@@ -4,10 +4,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings that operators make for a group. In a group's present settings nothing is null; in wanted settings null means
+ * The operator-defined settings of a group. Current settings contain no null; in desired settings, null means
  * unchanged.
  *
- * @param policy what the group promises of its writes, and its turn when many groups switch
+ * @param policy the group's durability policy and its priority in a mass failure
  * @param trafficClasses all its traffic classes, by name
  */
 public record GroupSettings(PolicyPatch policy, @Nullable List<TrafficClassSpec> trafficClasses) {

@@ -1,18 +1,18 @@
 package org.haarbiter.common.api;
 
-/** A group's state in one word. The constants are in the order in which an operator should look at them. */
+/** The overall state of a group. The constants are ordered by urgency. */
 public enum GroupState {
-    /** No member takes writes, and no switch is making progress. */
+    /** No member is writable, and no switch is making progress. */
     DOWN("down"),
-    /** A switch is under way. */
+    /** A switch is in progress. */
     SWITCHING("switching"),
-    /** The group takes writes, but has a problem. */
+    /** The group is writable but has a problem. */
     DEGRADED("degraded"),
-    /** The arbiter watches the group and does nothing: it isn't clear which member is the primary. */
+    /** The arbiter only monitors the group, because its primary is not yet determined. */
     NOT_ADOPTED("not-adopted"),
-    /** The group takes writes, and an operator has stopped everything automatic. */
+    /** The group is writable, and an operator has paused automation. */
     PAUSED("paused"),
-    /** All is well. */
+    /** The group is healthy. */
     OK("ok");
 
     private final String label;
@@ -21,7 +21,7 @@ public enum GroupState {
         this.label = label;
     }
 
-    /** The state's word in the API. */
+    /** The name of the state in the API. */
     public String label() {
         return label;
     }

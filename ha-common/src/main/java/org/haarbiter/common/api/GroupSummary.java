@@ -5,23 +5,23 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A group in one line.
+ * A one-line summary of a group.
  *
  * @param name the group
- * @param engine {@code mysql}, {@code mariadb} ...; empty while nothing is known
- * @param state the word of a {@link GroupState}
+ * @param engine {@code mysql}, {@code mariadb} ...; empty if unknown
+ * @param state the label of a {@link GroupState}
  * @param primary the current or designated primary; empty until the group is adopted
  * @param primaryAddress the primary's client address; empty until the group is adopted
  * @param site the primary's site; empty until the group is adopted
- * @param epoch the fencing number; 0 while the group isn't adopted
- * @param health the members in figures
- * @param dns {@code served}, {@code pending} or {@code none}: whether DNS shows the primary
- * @param pendingMembers while the group isn't adopted: addresses of servers that an operator announced and that no agent speaks for yet
- * @param addressChanges the new addresses of members that wait for an operator's confirmation
+ * @param epoch the fencing token; 0 until the group is adopted
+ * @param health member health statistics
+ * @param dns {@code served}, {@code pending} or {@code none}: whether DNS points to the primary
+ * @param pendingMembers until the group is adopted, the addresses of registered servers that no agent has reported yet
+ * @param addressChanges member address changes that await an operator's confirmation
  * @param problems as in {@link GroupView}
- * @param scheduled the planned switch that is to come; null for none
- * @param policy what operators have set for the group
- * @param lastSuccessfulSwitch the newest switch of the last year by which another member took over; null if there was none
+ * @param scheduled the scheduled switchover; null for none
+ * @param policy the group's policy
+ * @param lastSuccessfulSwitch the latest switch within the past year that changed the primary; null if there was none
  */
 public record GroupSummary(
         String name,
@@ -47,13 +47,13 @@ public record GroupSummary(
     }
 
     /**
-     * The members in figures.
+     * Member health statistics.
      *
-     * @param members the number of members that are known, or were announced
-     * @param healthyMembers the number of members that are heard, run, and do what their role asks
+     * @param members the number of known or registered members
+     * @param healthyMembers the number of members that are reachable, running and fulfilling their role
      * @param maxLagMillis the largest lag among the replicas; null if unknown
-     * @param unreachableSites the data centres in which the group has members, and none of them is heard
-     * @param unhealthySites the data centre of each member that isn't healthy, once for each such member
+     * @param unreachableSites the sites in which all of the group's members are unreachable
+     * @param unhealthySites the site of each unhealthy member, one element per member
      */
     public record Health(
             int members,
@@ -69,14 +69,14 @@ public record GroupSummary(
     }
 
     /**
-     * What operators have set for a group. The words are those of {@link PolicyPatch}, and empty while the group isn't adopted.
+     * A group's policy. The values are those of {@link PolicyPatch}, and are empty until the group is adopted.
      *
-     * @param priority 1 is switched before all others, 9 after them; 0 while the group isn't adopted
+     * @param priority 1 switches first, 9 last; 0 until the group is adopted
      * @param paused true if the group, its primary's site, or the fleet is paused
      */
     public record PolicySummary(int priority, String durability, String drills, boolean paused) {}
 
-    /** A copy with another lag, in ms, and another proof. */
+    /** Returns a copy with the given lag in ms and last successful switch. */
     public GroupSummary withLagAndLastSwitch(
             @Nullable Long maxLagMillis, WhyView.@Nullable CompletedSwitch lastSwitch) {
         Health updatedHealth = new Health(

@@ -8,24 +8,24 @@ import org.jspecify.annotations.Nullable;
  * The full view of a group. {@code GET /v1/groups/NAME}.
  *
  * @param name the group
- * @param engine {@code mysql}, {@code mariadb} ...; empty while nothing is known
- * @param state the word of a {@link GroupState}
- * @param epoch the fencing number; 0 until the group is adopted
- * @param phase {@code steady}, {@code drilling}, {@code sealing}, {@code preparing}, {@code draining} or {@code promoting};
- *     {@code none} until the group is adopted
- * @param phaseDetail a message that says what the phase waits for; empty when steady
+ * @param engine {@code mysql}, {@code mariadb} ...; empty if unknown
+ * @param state the label of a {@link GroupState}
+ * @param epoch the fencing token; 0 until the group is adopted
+ * @param phase {@code steady}, {@code drilling}, {@code sealing}, {@code preparing}, {@code draining} or
+ *     {@code promoting}; {@code none} until the group is adopted
+ * @param phaseDetail what the phase is waiting for; empty when steady
  * @param phaseMillis how long the responding master has seen the group in this phase
- * @param primary the member that takes writes, or is to; empty while the group isn't adopted
- * @param guarantees the protection of the group's writes
+ * @param primary the current or designated primary; empty until the group is adopted
+ * @param guarantees the group's write guarantees
  * @param ownerCluster the other arbiter cluster that manages the group; empty for none
  * @param registration the group's registration; null if there is none, or the group is adopted
  * @param pause the pause that applies to the group; null if there is none
- * @param settings the settings that operators made, or the defaults; null until the group is adopted
+ * @param settings the configured or default settings; null until the group is adopted
  * @param scheduled the scheduled switchover; null if there is none
- * @param members by name
- * @param dns the group's DNS names
- * @param problems the problems of the group and its members, worst first
- * @param readiness whether the group could bear the loss of its primary now; null while it isn't adopted
+ * @param members sorted by name
+ * @param dns the group's DNS records
+ * @param problems the problems of the group and its members, most severe first
+ * @param readiness whether the group could fail over now; null until it is adopted
  */
 public record GroupView(
         String name,
@@ -53,17 +53,19 @@ public record GroupView(
     }
 
     /**
-     * The protection of the group's writes.
+     * The group's write guarantees.
      *
-     * @param durability {@code lossless}, {@code bounded} with its limits, or {@code available}; empty while the group isn't adopted
-     * @param positionKind how its positions compare, as {@link GroupRegistration} has it; empty while it isn't adopted
-     * @param unit the unit in which positions are counted: {@code transactions} or {@code bytes}; empty while nothing is known
-     * @param ackDescription what the group's writes need of replicas, as a sentence; empty while the group isn't adopted
-     * @param requiredAcks how many acknowledgements each commit is known to have waited for
-     * @param desiredAcks how many acknowledgements each commit should wait for
-     * @param peers the members whose agents must all agree for the primary to go on without masters; empty if it would be fenced
-     * @param agentLossProtection what protects the group when the primary's agent dies or stands still while its server runs on, as a sentence;
-     *     empty while the group isn't adopted
+     * @param durability {@code lossless}, {@code bounded} with its limits, or {@code available}; empty until the group
+     *     is adopted
+     * @param positionKind the type of its positions, as in {@link GroupRegistration}; empty until the group is adopted
+     * @param unit the unit of positions: {@code transactions} or {@code bytes}; empty if unknown
+     * @param ackDescription describes the acks that writes require from replicas; empty until the group is adopted
+     * @param requiredAcks the number of acks that each commit is known to have waited for
+     * @param desiredAcks the number of acks that each commit should wait for
+     * @param peers the members whose agents must all grant a peer lease for the primary to stay writable without
+     *     masters; empty if it would be fenced
+     * @param agentLossProtection describes what protects the group if the primary's agent exits or hangs while its
+     *     server keeps running; empty until the group is adopted
      */
     public record Guarantees(
             String durability,

@@ -1,13 +1,13 @@
 package org.haarbiter.common.api;
 
 /**
- * One master, as the answering master sees it.
+ * One master, as seen by the responding master.
  *
- * @param name its name in the settings; its Raft address where the settings don't name it
- * @param raft where other masters reach it
- * @param agents where agents reach it; empty where unknown
- * @param admin where this API is reached; empty where unknown
+ * @param name its configured name, or its Raft address if it has none
+ * @param raft its address for other masters
+ * @param agents its address for agents; empty if unknown
+ * @param admin the address of its admin API; empty if unknown
  * @param state {@code leader}, {@code follower}, {@code unreachable} or {@code unknown}
- * @param detail a sentence where something is wrong with it; empty otherwise
+ * @param detail a description of its problem; empty if it has none
  */
 public record MasterView(String name, String raft, String agents, String admin, String state, String detail) {}

@@ -6,14 +6,14 @@ import org.haarbiter.common.model.Problem;
 /**
  * The masters. {@code GET /v1/masters}.
  *
- * @param cluster the arbiter's identity
- * @param respondingMaster the master that answered
+ * @param cluster the arbiter cluster ID
+ * @param respondingMaster the master that responded
  * @param leader the leader's name; empty while there is none
  * @param term the Raft term
- * @param appliedIndex how far the answering master has applied the log
+ * @param appliedIndex the last log index applied by the responding master
  * @param masters every voting member
- * @param timestamps of the answering master
- * @param problems worst first
+ * @param timestamps those of the responding master
+ * @param problems most severe first
  */
 public record MastersView(
         String cluster,
@@ -31,10 +31,10 @@ public record MastersView(
     }
 
     /**
-     * The dates of one master, by its wall clock.
+     * Wall-clock timestamps of one master.
      *
-     * @param leaderSinceMillis since when the master leads; 0 if it doesn't
-     * @param certificateExpiresAtMillis when its certificate ends; 0 without TLS
+     * @param leaderSinceMillis when the master became leader; 0 if it is not the leader
+     * @param certificateExpiresAtMillis when its certificate expires; 0 without TLS
      */
     public record Timestamps(long leaderSinceMillis, long certificateExpiresAtMillis) {}
 }

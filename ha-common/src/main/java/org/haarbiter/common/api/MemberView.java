@@ -9,18 +9,19 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the member
  * @param site the member's site
- * @param address the address at which clients and replicas reach the server
+ * @param address the server's address for clients and replicas
  * @param version the server's version; empty if unknown
- * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator), {@code out-of-sync} (kept fenced
- *     until its history is known to be part of the primary's) or {@code none} (not part of the group yet)
- * @param state {@code running}, {@code starting}, {@code rejecting}, {@code hung}, {@code dead}, {@code unknown}, or {@code unreachable}
- *     where nothing was heard lately or ever
- * @param healthy true if the member is heard, runs, and does what its role asks
- * @param detail the agent's evidence for the state; empty while all is well
- * @param writes whether the member takes writes, and on what terms
- * @param replication the source that the member follows, and the data that it holds
+ * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator),
+ *     {@code out-of-sync} (fenced until its history is known to be contained in the primary's) or {@code none} (not
+ *     part of the group yet)
+ * @param state {@code running}, {@code starting}, {@code rejecting}, {@code hung}, {@code dead}, {@code unknown}, or
+ *     {@code unreachable} if there is no recent heartbeat
+ * @param healthy true if the member is reachable, running and fulfilling its role
+ * @param detail the agent's evidence for the state; empty while the member is healthy
+ * @param writes the member's writability, lease and acks
+ * @param replication the member's replication source and positions
  * @param agent the member's agent
- * @param problems worst first
+ * @param problems most severe first
  */
 public record MemberView(
         String name,
@@ -41,18 +42,19 @@ public record MemberView(
     }
 
     /**
-     * The source that the member follows, and the data that it holds.
+     * The member's replication source and positions.
      *
-     * @param source the server that the member is configured to follow; empty for none
-     * @param receiving the member's input from the source is connected and running
-     * @param applying what was received is being applied without error
-     * @param received everything the member holds, in the engine's own form
-     * @param applied everything the member has applied
-     * @param transactionsBehind how many of the primary's transactions (or bytes: see {@link GroupView.Guarantees#unit}) the member hasn't
-     *     received, as last heard of both; null where that can't be counted
-     * @param transactionsToApply how many received transactions the member hasn't applied: a promotion waits for them; null where that
-     *     isn't known
-     * @param lagMillis the member's lag; null where unknown
+     * @param source the configured replication source; empty for none
+     * @param receiving true if the receiver thread is connected and running
+     * @param applying true if the applier thread is running without error
+     * @param received the received position, in the engine's format
+     * @param applied the applied position
+     * @param transactionsBehind the number of the primary's transactions (or bytes: see
+     *     {@link GroupView.Guarantees#unit}) that the member has not received, according to the last reports of both;
+     *     null if unknown
+     * @param transactionsToApply the number of received but unapplied transactions, which a promotion waits for; null
+     *     if unknown
+     * @param lagMillis the member's lag; null if unknown
      */
     public record Replication(
             String source,
@@ -65,16 +67,16 @@ public record MemberView(
             @Nullable Long lagMillis) {}
 
     /**
-     * Whether the member takes writes, and on what terms.
+     * The member's writability, lease and acks.
      *
-     * @param writable a client's write would be accepted, when last heard
-     * @param sealedEpoch the epoch since which the member is cut off from its source; 0 if it isn't
-     * @param fencedEpoch the epoch since which the member refuses clients' writes; 0 if it doesn't
-     * @param writableEpoch the epoch under which the member takes writes; 0 if it doesn't
-     * @param leaseRemainingMillis when the newest lease that the member can have has surely run out; 0 if it has none or the lease has run
-     *     out, null if the answering master doesn't lead
-     * @param syncReplicas replicas that acknowledge the member's commits now; null where unknown
-     * @param requiredAcks how many acknowledgements the member's commits wait for
+     * @param writable true if the server accepted client writes at its last report
+     * @param sealedEpoch the epoch in which the member was sealed; 0 if it is not sealed
+     * @param fencedEpoch the epoch in which the member was fenced; 0 if it is not fenced
+     * @param writableEpoch the epoch in which the member is writable; 0 if it is not writable
+     * @param leaseRemainingMillis an upper bound on the remaining time of the member's lease; 0 if it has none or the
+     *     lease has expired, null if the responding master is not the leader
+     * @param syncReplicas the number of replicas that currently acknowledge the member's commits; null if unknown
+     * @param requiredAcks the number of acks that the member's commits wait for
      */
     public record Writes(
             boolean writable,
@@ -88,11 +90,11 @@ public record MemberView(
     /**
      * The member's agent.
      *
-     * @param lastSeenMillisAgo how long ago the member's agent was last heard; null for never
-     * @param electable settings allow the member's automatic promotion
-     * @param watchdog what a service manager does when the member's agent dies or stands still, as a sentence; empty while nothing was
-     *     heard
-     * @param goal the leader's goal for the member; null if the member was never heard
+     * @param lastSeenMillisAgo the time since the agent's last heartbeat; null if it was never seen
+     * @param electable true if the settings allow automatic promotion of the member
+     * @param watchdog describes what the service manager does if the agent exits or hangs; empty if the agent was never
+     *     seen
+     * @param goal the leader's goal for the member; null if the agent was never seen
      */
     public record Agent(
             @Nullable Long lastSeenMillisAgo,

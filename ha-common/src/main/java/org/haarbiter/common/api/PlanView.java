@@ -4,19 +4,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan of a switch: what it would do to a group now. Nothing is carried out. {@code GET /v1/groups/NAME/plan}.
+ * A dry run of a switch: what it would do to the group now. {@code GET /v1/groups/NAME/plan}.
  *
  * @param group the group
- * @param kind {@code switchover}, where the primary is drained first, or {@code failover}, where it is replaced as if it were lost
- * @param epoch the group's present epoch; a plan is carried out at this epoch only
- * @param primary the member that takes writes
- * @param to the member that would take over; empty if none would
- * @param accepted whether the switch would begin
- * @param message what the arbiter would answer to the command
- * @param candidates all other members, the best first
- * @param loss what would be lost, as a sentence
- * @param dnsChanges the DNS names that would lead elsewhere once all is done
- * @param outage the time without writes that is expected
+ * @param kind {@code switchover}, which drains the primary first, or {@code failover}, which replaces it as if it had
+ *     failed
+ * @param epoch the group's current epoch; the plan can be executed only at this epoch
+ * @param primary the current primary
+ * @param to the member that would be promoted; empty if there is none
+ * @param accepted whether the switch would start
+ * @param message the arbiter's response to the command, if it were issued
+ * @param candidates all other members, best first
+ * @param loss a description of the data that would be lost
+ * @param dnsChanges the DNS names that would resolve differently afterwards
+ * @param outage the expected write outage
  * @param timestampMillis when the plan was made
  */
 public record PlanView(
@@ -39,22 +40,22 @@ public record PlanView(
     }
 
     /**
-     * The time without writes that is expected.
+     * The expected write outage.
      *
-     * @param expectedMillis how long no member would take writes, judged by the group's former switches of this kind; null if there was
-     *     none
-     * @param description that duration as a sentence
+     * @param expectedMillis the estimate from the group's earlier switches of this kind; null if there were none
+     * @param description the estimate in human-readable form
      */
     public record Outage(@Nullable Long expectedMillis, String description) {}
 
     /**
-     * A member that might take over.
+     * A candidate for promotion.
      *
-     * @param eligible whether the member could take over now
-     * @param electable whether the member may be chosen automatically; other members must be named
-     * @param missing how much the member lacks of what the primary was heard to have, in the group's unit; null where that isn't known
-     * @param unit what {@code missing} counts: {@code transactions} or {@code bytes}
-     * @param ineligibleReason why the member can't take over; empty if it can
+     * @param eligible whether the member could be promoted now
+     * @param electable whether the member may be selected automatically; otherwise an operator must specify it
+     * @param missing how far the member is behind the primary's last reported position, in the group's unit; null if
+     *     unknown
+     * @param unit the unit of {@code missing}: {@code transactions} or {@code bytes}
+     * @param ineligibleReason why the member cannot be promoted; empty if it can
      */
     public record Candidate(
             String member,
@@ -66,7 +67,7 @@ public record PlanView(
             String unit,
             String ineligibleReason) {}
 
-    /** Where a name leads before and after. */
+    /** The addresses of a DNS name before and after the switch. */
     public record DnsChange(String name, List<String> before, List<String> after) {
         /** Copies the addresses. */
         public DnsChange {

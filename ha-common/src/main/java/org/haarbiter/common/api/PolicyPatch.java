@@ -3,13 +3,15 @@ package org.haarbiter.common.api;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes to a group's policy. A null component stays unchanged.
+ * Changes to a group's policy. A null component is left unchanged.
  *
  * @param durability {@code lossless}, {@code bounded} or {@code available}
- * @param maxLagMillis with {@code bounded}: the time span of writes that a candidate may lack, in ms; 0 for any
- * @param maxLagTransactions with {@code bounded}: how many transactions a candidate may lack; 0 for any
+ * @param maxLagMillis for {@code bounded}: the time span of writes that a candidate may be missing, in ms; 0 for no
+ *     limit
+ * @param maxLagTransactions for {@code bounded}: the number of transactions that a candidate may be missing; 0 for no
+ *     limit
  * @param onNoSyncReplica {@code wait} or {@code degrade}
- * @param priority which groups switch first when many must: 1 before all others to 9 after them
+ * @param priority the order of switches in a mass failure: 1 (first) to 9 (last)
  * @param drills what {@code hactl drill} may do: {@code none}, {@code switchover} or {@code kill}
  */
 public record PolicyPatch(

@@ -3,11 +3,11 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * Whether a group could bear the loss of its primary now.
+ * Whether a group could fail over now.
  *
- * @param candidates the replicas that could each take over automatically, by name
- * @param spareReplicas how many replicas may be lost before a failover isn't possible any more; negative where too few are left
- * @param blocker why no failover could succeed, with what to do; empty if a failover could
+ * @param candidates the replicas eligible for automatic promotion, sorted by name
+ * @param spareReplicas the number of replicas that can be lost with failover still possible; negative if too few remain
+ * @param blocker why no failover could succeed, and the remedy; empty if one could
  */
 public record ReadinessView(List<String> candidates, int spareReplicas, String blocker) {
     /** Copies the list. */

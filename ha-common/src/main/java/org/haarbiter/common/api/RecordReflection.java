@@ -8,11 +8,11 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Facts about the API's records that the JSON readers at both ends need. Stateless. */
+/** Reflection helpers for the API records, shared by the JSON readers of server and client. Stateless. */
 public final class RecordReflection {
     private RecordReflection() {}
 
-    /** The constructor that takes every component. */
+    /** Returns the record's canonical constructor. */
     public static <T> Constructor<T> canonicalConstructor(Class<T> type) {
         try {
             return type.getDeclaredConstructor(Arrays.stream(type.getRecordComponents())
@@ -23,7 +23,7 @@ public final class RecordReflection {
         }
     }
 
-    /** The value of a component that isn't given: 0, false or empty; null if its type has no such value. */
+    /** The default for an omitted component: 0, false or empty; null if its type has no default. */
     public static @Nullable Object defaultValue(Class<?> type) {
         if (type == boolean.class) {
             return false;

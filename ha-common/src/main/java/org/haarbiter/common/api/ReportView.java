@@ -3,17 +3,17 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * The write availability of groups. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. The report adds up the outages
- * of the switches in the switch log; see {@link OutageView}.
+ * The write availability of groups. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. The report sums the
+ * outages of the switches in the audit log; see {@link OutageView}.
  *
- * @param cluster the arbiter's identity
- * @param respondingMaster the master from whose switch log the report is made
- * @param fromMillis wall clock of the beginning: the requested time, or the beginning of that master's switch log if that is later
- * @param toMillis wall clock of the end
- * @param groups by name
- * @param sites by name; a site counts the time during which a group's primary was there
- * @param outages the newest first, at most 1,000
- * @param phases the phases of switches, by name
+ * @param cluster the arbiter cluster ID
+ * @param respondingMaster the master whose audit log the report is based on
+ * @param fromMillis the wall-clock start: the requested time, or the start of that master's audit log if that is later
+ * @param toMillis the wall-clock end
+ * @param groups sorted by name
+ * @param sites sorted by name; a site counts the time during which it hosted a group's primary
+ * @param outages newest first, at most 1,000
+ * @param phases the switch phases, by name
  */
 public record ReportView(
         String cluster,
@@ -35,11 +35,11 @@ public record ReportView(
     /**
      * One group or site.
      *
-     * @param availability the share of the time in which writes were taken, 0 to 1
-     * @param observedMillis the time that counts; for a site, the sum over its groups
-     * @param downMillis the time without writes
+     * @param availability the fraction of the time with a writable primary, 0 to 1
+     * @param observedMillis the observed time; for a site, the sum over its groups
+     * @param downMillis the time without a writable primary
      * @param failures the number of unplanned outages
-     * @param switchovers the number of planned switches, and of switches that were given up
+     * @param switchovers the number of switchovers and aborted switches
      * @param maxMillis the duration of the longest single outage
      * @param lowerBound true if an outage may have been longer than stated, so that the availability may be lower
      */
@@ -54,17 +54,17 @@ public record ReportView(
             boolean lowerBound) {}
 
     /**
-     * A time without writes.
+     * A write outage.
      *
-     * @param epoch the epoch of the switch that began with the outage; if that switch failed, another one ended the outage
-     * @param site where the primary was
-     * @param planned true if an operator wanted the switch, and the primary was healthy
-     * @param from the primary before; empty if the switch began before the report's period
-     * @param to the primary after; empty while there is none
-     * @param outage the whole outage, even if it began before the report's period; up to now if it isn't over
-     * @param ended writes are taken again
-     * @param actor the rule or the operator; empty if the switch began before the report's period
-     * @param cause the cause, as a sentence
+     * @param epoch the epoch of the first switch of the outage; if that switch failed, another one ended the outage
+     * @param site the old primary's site
+     * @param planned true if an operator requested the switch and the primary was healthy
+     * @param from the old primary; empty if the switch began before the report period
+     * @param to the new primary; empty while there is none
+     * @param outage the whole outage, even if it began before the report period; up to now if it is ongoing
+     * @param ended true if the group is writable again
+     * @param actor the rule or the operator; empty if the switch began before the report period
+     * @param cause a description of the cause
      */
     public record Outage(
             String group,
@@ -79,7 +79,7 @@ public record ReportView(
             String cause) {}
 
     /**
-     * A phase of switches, as leaders measured it.
+     * The durations of one switch phase, as measured by the leaders.
      *
      * @param count the number of switches in which it was measured
      */

@@ -1,11 +1,11 @@
 package org.haarbiter.common.api;
 
 /**
- * A planned switch that is to come.
+ * A scheduled switchover.
  *
- * @param to the member that is to take over; empty for the best candidate at that time
- * @param scheduledAtMillis the time of the switch, by the wall clock of the master that leads then
- * @param actor the operator who wants the switch
- * @param reason the reason for the switch
+ * @param to the new primary; empty for the best candidate at that time
+ * @param scheduledAtMillis the time of the switchover, by the wall clock of the leader at that time
+ * @param actor the operator who scheduled it
+ * @param reason the reason for the switchover
  */
 public record ScheduledView(String to, long scheduledAtMillis, String actor, String reason) {}

@@ -1,9 +1,10 @@
 package org.haarbiter.common.api;
 
 /**
- * A change to a data centre as a whole.
+ * The site arguments of a command.
  *
- * @param name the data centre, as the agents' settings call it
- * @param parallel for {@code evacuate} and {@code failback}: how many groups may be on the move at the same time; 0 otherwise
+ * @param name the site, as configured in the agents' settings
+ * @param parallel for {@code evacuate} and {@code failback}, the number of groups that may move concurrently; otherwise
+ *     0
  */
 public record SiteSpec(String name, int parallel) {}

@@ -1,12 +1,12 @@
 package org.haarbiter.common.api;
 
 /**
- * A data centre in one line.
+ * A one-line summary of a site.
  *
- * @param name as the agents there have it in their settings
- * @param primaries how many members there take writes, or are to
- * @param members how many members of any adopted group are there
- * @param paused nothing automatic happens there
- * @param evacuation the stage, as {@link SiteView.EvacuationView} has it; empty for none
+ * @param name the site, as configured in the agents' settings
+ * @param primaries the number of current or designated primaries in the site
+ * @param members the number of members of adopted groups in the site
+ * @param paused true if automation is paused for the site
+ * @param evacuation the stage, as in {@link SiteView.EvacuationView}; empty for none
  */
 public record SiteSummary(String name, int primaries, int members, boolean paused, String evacuation) {}

@@ -4,12 +4,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A data centre: the operators' orders for it, and the groups that they affect. {@code GET /v1/sites/NAME}.
+ * A site with its pause, its evacuation and the affected groups. {@code GET /v1/sites/NAME}.
  *
- * @param name the data centre
- * @param pause the pause of the groups whose primary is there; null if there is none
- * @param evacuation its evacuation; null if its primaries may stay
- * @param groups the groups whose primary is there, and the groups that left because of the evacuation; the most important first
+ * @param name the site
+ * @param pause the pause of the groups whose primary is in the site; null if there is none
+ * @param evacuation its evacuation; null if there is none
+ * @param groups the groups whose primary is in the site or was evacuated from it, highest priority first
  */
 public record SiteView(
         String name, @Nullable PauseView pause, @Nullable EvacuationView evacuation, List<GroupMove> groups) {
@@ -19,26 +19,27 @@ public record SiteView(
     }
 
     /**
-     * The evacuation of a data centre: why its primaries are to be elsewhere.
+     * The evacuation of a site.
      *
-     * @param stage {@code evacuating}; {@code stopped}, where no further group is moved; {@code failing_back}; {@code failback_stopped}
-     * @param parallel how many groups may be on the move at the same time
-     * @param actor the operator who wants the evacuation
+     * @param stage {@code evacuating}, {@code stopped} (no more groups are moved), {@code failing_back} or
+     *     {@code failback_stopped}
+     * @param parallel the number of groups that may move concurrently
+     * @param actor the operator who requested the evacuation
      * @param reason the reason for it
-     * @param timestampMillis since when
+     * @param timestampMillis when it was requested
      */
     public record EvacuationView(String stage, int parallel, String actor, String reason, long timestampMillis) {}
 
     /**
-     * One group.
+     * The evacuation status of one group.
      *
      * @param group its name
-     * @param priority 1 is moved before all others, 9 after them
-     * @param primary the member that takes writes, or is to
+     * @param priority 1 is moved first, 9 last
+     * @param primary the current or designated primary
      * @param state {@code here}, {@code moving} or {@code left}
-     * @param to the member that would take over if the group left, or came back, now; empty if no member could
-     * @param toSite that member's data centre
-     * @param problem why no member could take over; empty if one could
+     * @param to the member that an evacuation or failback would promote now; empty if none is eligible
+     * @param toSite that member's site
+     * @param problem why no member is eligible; empty if one is
      */
     public record GroupMove(
             String group, int priority, String primary, String state, String to, String toSite, String problem) {}

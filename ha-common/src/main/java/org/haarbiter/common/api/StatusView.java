@@ -5,19 +5,20 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fleet at a glance. {@code GET /v1/status}.
+ * The fleet status. {@code GET /v1/status}.
  *
- * @param cluster the arbiter's identity
- * @param respondingMaster the master that answered
+ * @param cluster the arbiter cluster ID
+ * @param respondingMaster the master that responded
  * @param leader the leader's name; empty while there is none
  * @param term the Raft term
- * @param appliedIndex how far the answering master has applied the log
+ * @param appliedIndex the last log index applied by the responding master
  * @param masters every voting member
  * @param pause the pause of the whole fleet; null if there is none
- * @param timestampMillis the time of this view, by the answering master's clock
- * @param groups by name
- * @param sites the data centres that have members of adopted groups, in the order of their names
- * @param problems the problems of the masters and of the fleet as a whole, worst first; a group's own are listed with the group
+ * @param timestampMillis the time of this view, by the responding master's clock
+ * @param groups sorted by name
+ * @param sites the sites with members of adopted groups, sorted by name
+ * @param problems the problems of the masters and the fleet, most severe first; group problems are listed with their
+ *     group
  */
 public record StatusView(
         String cluster,

@@ -7,26 +7,27 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One switch, put together from the log's entries of one epoch of a group.
+ * One switch, assembled from a group's log entries of one epoch.
  *
  * @param group the group
  * @param epoch the switch's epoch
- * @param kind {@code adoption}, {@code switchover} (planned), {@code manual} (asked for by an operator, the log doesn't say
- *     whether it was planned), {@code failover} or {@code unknown}, where the log no longer reaches back to its beginning
- * @param outcome {@code completed}, {@code aborted} (the old primary stays), {@code superseded} (another switch took over before
- *     it was complete) or {@code in-progress}
- * @param origin what set the switch off
- * @param from the primary before; empty for an adoption
- * @param to the primary after; empty while none was chosen
- * @param safety what was kept of the data
- * @param outage the time without writes; null for an adoption, which causes none
+ * @param kind {@code adoption}, {@code switchover}, {@code manual} (requested by an operator; the log does not record
+ *     whether it was a switchover), {@code failover}, or {@code unknown} if its first entry is no longer in the log
+ * @param outcome {@code completed}, {@code aborted} (the old primary remains), {@code superseded} (another switch
+ *     started before it completed) or {@code in-progress}
+ * @param origin what triggered the switch
+ * @param from the old primary; empty for an adoption
+ * @param to the new primary; empty until one is selected
+ * @param safety the data safety of the switch
+ * @param outage the write outage; null for an adoption, which causes none
  * @param startedAtMillis when the switch's first entry was proposed
- * @param durationMillis the time from the first entry to the entry that records the new primary as writable; null before that
- * @param phasesMillis the duration of each phase as the leader measured it, by name, in ms with fractions
+ * @param durationMillis the time from the first entry to the entry that records the new primary as writable; null
+ *     before that
+ * @param phasesMillis the duration of each phase as measured by the leader, by name, in fractional ms
  * @param timeline the measured phases in order; empty if no leader has measured any
- * @param dns {@code served} or {@code pending}: whether every DNS server was seen to show this epoch; {@code none} where the
- *     arbiter keeps no names, or a later switch's were shown instead
- * @param evidence what was last heard of each member when the switch began
+ * @param dns {@code served} or {@code pending}: whether every DNS server was seen to serve this epoch; {@code none} if
+ *     the arbiter does not manage DNS, or a later switch's records were served instead
+ * @param evidence each member's last report when the switch began
  * @param events the entries, oldest first
  */
 public record SwitchView(
@@ -55,31 +56,31 @@ public record SwitchView(
     }
 
     /**
-     * What set the switch off.
+     * What triggered the switch.
      *
-     * @param trigger what set the switch off, e.g. {@code PRIMARY_DEAD}; empty for an adoption
+     * @param trigger e.g. {@code PRIMARY_DEAD}; empty for an adoption
      * @param actor the rule or the operator
-     * @param cause the cause, as a sentence
-     * @param site the old primary's data centre; empty if the group no longer has that member
+     * @param cause a description of the cause
+     * @param site the old primary's site; empty if that member is no longer in the group
      * @param drill true if a drill caused the switch
      */
     public record Origin(String trigger, String actor, String cause, String site, boolean drill) {}
 
     /**
-     * What was kept of the data.
+     * The data safety of the switch.
      *
-     * @param dataLossAccepted an operator said that acknowledged writes may be lost
-     * @param proof why no acknowledged write is lost, or what may be lost; empty while no candidate was chosen
-     * @param targetPosition the position that was kept; empty while no candidate was chosen
+     * @param dataLossAccepted true if an operator accepted the loss of acknowledged writes
+     * @param proof why no acknowledged write is lost, or what may be lost; empty until a candidate is selected
+     * @param targetPosition the position up to which data was preserved; empty until a candidate is selected
      */
     public record Safety(boolean dataLossAccepted, String proof, String targetPosition) {}
 
     /**
-     * One phase of a switch in time.
+     * The time span of one switch phase.
      *
      * @param name as in {@link SwitchView#phasesMillis}
-     * @param fromMillis when the phase began, in ms since the first phase began
-     * @param toMillis when it ended
+     * @param fromMillis the start, in ms since the start of the first phase
+     * @param toMillis the end
      */
     public record Span(String name, double fromMillis, double toMillis) {}
 }

@@ -3,13 +3,13 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * A traffic class of a group, as {@code set-traffic-class} and {@code remove-traffic-class} name it.
+ * A traffic class of a group, as given to {@code set-traffic-class} and {@code remove-traffic-class}.
  *
- * @param name the class, and its name in the DNS, relative to the zone
+ * @param name the class name, which is also its DNS name relative to the zone
  * @param target {@code primary}, {@code replicas} or {@code members}; empty for {@code remove-traffic-class}
- * @param pins with {@code members}: the pinned members; empty otherwise
- * @param fallback with {@code members}: where the name leads while no pinned member is healthy. One of {@code none},
- *     {@code replicas} or {@code any} (replicas, and where none is healthy the primary); empty for {@code none}
+ * @param pins for {@code members}, the pinned members; otherwise empty
+ * @param fallback for {@code members}, what the name resolves to while no pinned member is healthy: {@code none},
+ *     {@code replicas} or {@code any} (replicas, or the primary if none is healthy); empty means {@code none}
  */
 public record TrafficClassSpec(String name, String target, List<String> pins, String fallback) {
     /** Copies the list. */

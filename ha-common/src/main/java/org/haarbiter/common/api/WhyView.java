@@ -5,16 +5,16 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the arbiter does about a group, and what keeps it from doing more. {@code GET /v1/groups/NAME/why}.
+ * Explains what the arbiter is doing for a group and what blocks it. {@code GET /v1/groups/NAME/why}.
  *
  * @param group the group
- * @param state the word of a {@link GroupState}
- * @param summary the answer in one sentence
- * @param guarantees what the group could bear now, and what not, as sentences
- * @param stats how far each member is in its message stream, and what it holds, as sentences; only of groups that have one
+ * @param state the label of a {@link GroupState}
+ * @param summary a one-sentence explanation
+ * @param guarantees messages on which failures the group currently tolerates
+ * @param stats messages on each member's stream position and data; only for groups that consume a message stream
  * @param problems as in {@link GroupView}
- * @param lastSuccessfulSwitch the newest switch of the last year by which another member took over; null where there was none
- * @param rules every rule in the order in which they are asked
+ * @param lastSuccessfulSwitch the latest switch within the past year that changed the primary; null if there was none
+ * @param rules all rules in evaluation order
  */
 public record WhyView(
         String group,
@@ -33,7 +33,7 @@ public record WhyView(
         rules = List.copyOf(rules);
     }
 
-    /** A copy with the proof that the switch log gives. */
+    /** Returns a copy with the last successful switch from the audit log. */
     public WhyView withLastSwitch(@Nullable CompletedSwitch lastSwitch) {
         return new WhyView(group, state, summary, guarantees, stats, problems, lastSwitch, rules);
     }
@@ -43,8 +43,8 @@ public record WhyView(
      *
      * @param kind as in {@link SwitchView}
      * @param timestampMillis when the switch began
-     * @param outage the time without writes
-     * @param drill true if a drill set the switch off
+     * @param outage the write outage
+     * @param drill true if a drill triggered the switch
      */
     public record CompletedSwitch(
             long epoch,
@@ -59,10 +59,10 @@ public record WhyView(
     /**
      * One rule's verdict.
      *
-     * @param rule the rule's name
-     * @param description what the rule is for
+     * @param rule the rule name
+     * @param description the purpose of the rule
      * @param outcome {@code fires}, {@code blocks}, {@code skipped} or {@code not-evaluated}
-     * @param message the evidence, or what stopped the rule
+     * @param message the evidence, or why the rule did not fire
      */
     public record RuleView(String rule, String description, String outcome, String message) {}
 }

@@ -12,7 +12,10 @@ import java.util.concurrent.Flow;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** An answer's bytes, up to a limit; beyond it the answer fails, its connection ends, and the rest isn't read. */
+/**
+ * Collects a response body up to a size limit. A larger response fails, and its connection is closed without reading
+ * the rest.
+ */
 public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
 
     private final int maxBytes;
@@ -20,12 +23,12 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
     private final CompletableFuture<byte[]> body = new CompletableFuture<>();
     private volatile Flow.@Nullable Subscription subscription;
 
-    /** Creates the body of one answer. */
+    /** Creates a subscriber for one response. */
     public BoundedBody(int maxBytes) {
         this.maxBytes = maxBytes;
     }
 
-    /** An answer with more bytes than there is room for. */
+    /** The response exceeds the size limit. */
     static final class TooLongException extends IOException {
         private static final long serialVersionUID = 1L;
 
@@ -34,7 +37,7 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
         }
     }
 
-    /** Sets a time limit for the whole answer. A request's own limit ends when the answer begins. */
+    /** Sets a timeout for the whole body. The request's own timeout applies only until the response begins. */
     BoundedBody withTimeout(Duration timeout) {
         CompletableFuture<byte[]> unused = body.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .whenComplete((result, failure) -> {

@@ -6,8 +6,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the {@code Host} header of a request. A web page may point its own name at a local address, and then read what a port
- * tells anybody who reaches it. A web page can't take over an IP address, {@code localhost}, or a name that is known here.
+ * Checks the {@code Host} header against DNS rebinding: a web page can point its own name at a local address and read
+ * whatever that port serves without authentication. It cannot do so with an IP address, {@code localhost} or a known
+ * host name.
  */
 public final class HostHeader {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|\\[[0-9a-f:.%a-z]+]");
@@ -15,11 +16,11 @@ public final class HostHeader {
     private HostHeader() {}
 
     /**
-     * The host that the request names, if it may be a name that a web page controls.
+     * Returns the requested host if an attacker's web page might control it.
      *
      * @param header the header as sent, with or without a port; null if the request has none (browsers always send one)
      * @param knownHosts the known host names, in lower case
-     * @return null where the request is harmless
+     * @return null if the host is trusted
      */
     public static @Nullable String untrustedHost(@Nullable String header, Collection<String> knownHosts) {
         if (header == null) {

@@ -1,21 +1,21 @@
 package org.haarbiter.common.http;
 
-/** A failed request: the reason why there is no answer, or the error that was answered. */
+/** A request that got an error response or no response. */
 public final class HttpClientException extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final Kind kind;
     private final int status;
 
-    /** The kind of failure: what is known of the request's fate. */
+    /** The kind of failure, which indicates whether the request may have been executed. */
     public enum Kind {
-        /** The node has answered with an error. */
+        /** The node returned an error. */
         REJECTED,
-        /** The node has answered with more than there is room for. */
+        /** The response exceeds the size limit. */
         TOO_LONG,
-        /** The time is over; the request may still be carried out. */
+        /** The request timed out; it may still be executed. */
         TIMEOUT,
-        /** The connection is gone, or was never there; whether the request was carried out isn't known. */
+        /** The connection failed or was lost; the outcome of the request is unknown. */
         CONNECTION_LOST
     }
 
@@ -25,12 +25,12 @@ public final class HttpClientException extends Exception {
         this.status = status;
     }
 
-    /** The problem for an answer with an error. */
+    /** Creates the exception for an error response. */
     public static HttpClientException rejected(int status, String message) {
         return new HttpClientException(Kind.REJECTED, status, message);
     }
 
-    /** The problem for a missing answer; its message names what was waited for. */
+    /** Creates the exception for a timeout; the message is the operation that timed out. */
     public static HttpClientException timeout(String operation) {
         return new HttpClientException(Kind.TIMEOUT, 0, operation);
     }
@@ -43,12 +43,12 @@ public final class HttpClientException extends Exception {
         return new HttpClientException(Kind.CONNECTION_LOST, 0, reason);
     }
 
-    /** The kind of failure: what is known of the request's fate. */
+    /** The kind of failure. */
     public Kind kind() {
         return kind;
     }
 
-    /** The HTTP status of a refusal; 0 otherwise. */
+    /** The HTTP status of a rejected request; otherwise 0. */
     public int status() {
         return status;
     }

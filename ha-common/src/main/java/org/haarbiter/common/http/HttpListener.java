@@ -48,10 +48,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A port that speaks HTTP, or HTTPS with TLS. Only a complete request takes an answering thread. So a client that is silent, or
- * slow with its handshake or request, keeps no thread from others.
+ * An HTTP or HTTPS listener. Only a complete request occupies a handler thread, so a client that is idle, or slow in
+ * its handshake or request, cannot starve others.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a write or close that fails ends the channel
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close closes the channel
 public final class HttpListener implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HttpListener.class);
     private static final String[] PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
@@ -61,24 +61,24 @@ public final class HttpListener implements AutoCloseable {
     private static final int MAX_LINE_BYTES = 8 << 10;
     private static final int MAX_BODY_BYTES = 64 << 10;
 
-    /** The time limit for a handshake, and again for the first request. */
+    /** Applies to the handshake, and again to the first request. */
     private static final int REQUEST_TIMEOUT_MILLIS = 5_000;
 
     private static final int IDLE_TIMEOUT_MILLIS = 30_000;
 
-    /** The most answers that an unknown client gets on one connection, for example the files of the console. */
+    /** The maximum number of requests per unauthenticated connection, for example for the console's files. */
     private static final int MAX_ANONYMOUS_REQUESTS = 20;
 
     private static final int ANONYMOUS_IDLE_MILLIS = 1_000;
 
-    /** The time limit for an answer: making it may take 10 s, and delivery to a distant reader some more. */
+    /** Allows 10 s for the handler, plus time for delivery to a remote client. */
     private static final int RESPONSE_TIMEOUT_MILLIS = 30_000;
 
     /**
-     * A whole request.
+     * A complete request.
      *
-     * @param session the connection's TLS session; null if the connection is plain
-     * @param authenticated set once the caller is known to have a role: its connection may then stay open
+     * @param session the connection's TLS session; null for plaintext
+     * @param authenticated set once the caller is known to have a role, which allows its connection to stay open
      */
     public record Request(
             String method,
@@ -90,12 +90,12 @@ public final class HttpListener implements AutoCloseable {
             AtomicBoolean authenticated) {}
 
     /**
-     * The reply to a request.
+     * The response to a request.
      *
-     * @param headers additional headers, or other values for the usual ones
+     * @param headers additional headers, or overrides of the default ones
      */
     public record Reply(int status, String contentType, ByteString body, SortedMap<String, String> headers) {
-        /** A text with the usual headers. */
+        /** Creates a text response with the default headers. */
         public Reply(int status, String contentType, String body) {
             this(status, contentType, ByteString.copyFromUtf8(body), new TreeMap<>());
         }
@@ -125,14 +125,15 @@ public final class HttpListener implements AutoCloseable {
     private final Channel serverChannel;
 
     /**
-     * Listens at once.
+     * Starts listening.
      *
-     * @param name the port's name in the log and in metrics
+     * @param name the listener's name in logs and metrics
      * @param address the address to bind; port 0 picks a free one, see {@link #port}
-     * @param tls null for plain text
-     * @param maxThreads the most answers that are made at once, 1 or more. As many requests may wait; further ones are refused
-     * @param handler makes the replies; may block
-     * @throws IOException where the address can't be bound
+     * @param tls null for plaintext
+     * @param maxThreads the maximum number of concurrent requests, 1 or more. The same number may queue; further ones
+     *     are rejected
+     * @param handler produces the responses; may block
+     * @throws IOException if the address cannot be bound
      */
     public HttpListener(
             String name,
@@ -144,7 +145,7 @@ public final class HttpListener implements AutoCloseable {
         this(name, address, tls, new Capacity(maxThreads, maxThreads, MAX_CONNECTIONS, MAX_PER_ADDRESS), handler);
     }
 
-    /** Listens at once, with an explicit capacity. The other parameters are those of the first constructor. */
+    /** Starts listening with an explicit capacity. The other parameters are those of the first constructor. */
     public HttpListener(
             String name,
             InetSocketAddress address,
@@ -178,12 +179,12 @@ public final class HttpListener implements AutoCloseable {
         }
     }
 
-    /** The number of the port that is bound. */
+    /** The bound port. */
     public int port() {
         return ((InetSocketAddress) serverChannel.localAddress()).getPort();
     }
 
-    /** The port's refusals, for metrics. */
+    /** The connection limits, whose rejections are exported as metrics. */
     public ConnectionLimits limits() {
         return acceptor.limits();
     }
@@ -193,7 +194,7 @@ public final class HttpListener implements AutoCloseable {
             SSLEngine engine = tls.serverContext().createSSLEngine();
             engine.setUseClientMode(false);
             engine.setEnabledProtocols(PROTOCOLS);
-            // A token does as well.
+            // Optional, because a client may authenticate with a token instead.
             engine.setWantClientAuth(true);
             acceptor.addTls(
                     channel, new SslHandler(engine, acceptor.handshakeExecutor(channel)), REQUEST_TIMEOUT_MILLIS);
@@ -248,7 +249,7 @@ public final class HttpListener implements AutoCloseable {
             }
             busy = true;
             requestCount++;
-            // Who doesn't read an answer mustn't keep it here.
+            // A client that does not read the response must not hold the connection open.
             closeAfter(context, RESPONSE_TIMEOUT_MILLIS);
             try {
                 SslHandler sslHandler = context.pipeline().get(SslHandler.class);
@@ -277,9 +278,9 @@ public final class HttpListener implements AutoCloseable {
         }
 
         /**
-         * Answers one request.
+         * Handles one request.
          *
-         * @param last true if an unknown client gets no further answer on this connection
+         * @param last true if this is the last request allowed on an unauthenticated connection
          */
         private void respond(ChannelHandlerContext context, Request request, boolean keepAliveRequested, boolean last) {
             Reply reply = handler.apply(request);
@@ -290,7 +291,7 @@ public final class HttpListener implements AutoCloseable {
             boolean trusted = authenticated || tls == null;
             boolean keepAlive = keepAliveRequested && (trusted || (reply.status() < 400 && !last));
             try {
-                // There, since the next request may follow at once, and must find this one done.
+                // Send on the event loop: the next request may arrive immediately and must see this one as finished.
                 context.executor()
                         .execute(() -> send(
                                 context,
@@ -359,7 +360,7 @@ public final class HttpListener implements AutoCloseable {
         return response;
     }
 
-    /** Stops listening, and cuts off the answers that are under way. */
+    /** Stops listening and aborts responses in progress. */
     @Override
     public void close() {
         serverChannel.close().awaitUninterruptibly();

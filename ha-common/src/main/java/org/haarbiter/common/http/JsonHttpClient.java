@@ -29,16 +29,19 @@ import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client that speaks JSON over HTTP with nodes. It uses TLS if it was given the authorities that issue the nodes' certificates.
- * A certificate must name the address that is connected to. Thread-safe; connections are kept open.
+ * A JSON-over-HTTP client for cluster nodes. Uses TLS if it is given the CAs of the nodes' certificates, which must
+ * match the address connected to. Thread-safe; connections are kept alive.
  */
 public final class JsonHttpClient {
-    /** The longest answer. An agent has a heap of 24 MB: one answer, and all that is made from it, must fit there beside the rest. */
+    /**
+     * The maximum response size. A response and everything derived from it must fit into what is free of an agent's 24
+     * MB heap.
+     */
     static final int MAX_BYTES = 2 << 20;
 
     /**
-     * The byte limit divided by this number is the most JSON tokens that are read. A token may take 80 bytes of memory, however short
-     * it is in the answer.
+     * The byte limit divided by this number is the maximum number of JSON tokens. Even a short token may occupy 80
+     * bytes of memory.
      */
     private static final int BYTES_PER_TOKEN = 20;
 
@@ -50,15 +53,15 @@ public final class JsonHttpClient {
     private final int maxBytes;
     private final ObjectMapper mapper;
 
-    /** The certificate expiry of each node that has answered over TLS, by the node's address. */
+    /** The certificate expiry of each node that has responded over TLS, by node address. */
     private final ConcurrentHashMap<String, Instant> certificateExpiries;
 
     /**
-     * Creates a client; contacts no node yet.
+     * Creates a client without connecting.
      *
      * @param user the user for basic authentication; null for none
-     * @param ca the authorities that may issue the nodes' certificates, in PEM; null for nodes that speak without TLS
-     * @throws org.haarbiter.common.settings.SettingsException where the certificates can't be used
+     * @param ca a PEM file with the CAs of the nodes' certificates; null for plaintext
+     * @throws org.haarbiter.common.settings.SettingsException if the certificates are unusable
      */
     public JsonHttpClient(@Nullable String user, @Nullable String password, @Nullable Path ca) {
         HttpClient.Builder builder =
@@ -94,17 +97,17 @@ public final class JsonHttpClient {
                 JsonFactory.builder().streamReadConstraints(limits).build());
     }
 
-    /** A client that shares these connections but takes only shorter answers: for nodes that may be hostile. */
+    /** Returns a client that shares these connections but has a lower response size limit, for untrusted nodes. */
     public JsonHttpClient withMaxBytes(int bytes) {
         return new JsonHttpClient(this, bytes);
     }
 
     /**
-     * Sends a request and returns at once.
+     * Sends a request asynchronously.
      *
      * @param body JSON; empty for none
-     * @param timeout the time after which the request is given up, even if its answer has begun
-     * @return the future answer, which fails with {@link HttpClientException}
+     * @param timeout the time after which the request is aborted, even if the response has begun
+     * @return the response, which fails with {@link HttpClientException}
      */
     public CompletableFuture<JsonNode> send(HostPort node, String method, String path, String body, Duration timeout) {
         long deadlineNanos = System.nanoTime() + timeout.toNanos();
@@ -147,12 +150,12 @@ public final class JsonHttpClient {
         }
     }
 
-    /** The expiry of the certificate that the node showed with its newest answer; null without TLS, and before the first answer. */
+    /** The expiry of the certificate that the node presented last; null without TLS or before the first response. */
     public @Nullable Instant certificateExpiry(HostPort node) {
         return certificateExpiries.get(node.toString());
     }
 
-    /** Sends a request, and waits for the answer until the deadline. */
+    /** Sends a request and waits for the response until the deadline. */
     public JsonNode request(HostPort node, String method, String path, String body, long deadlineNanos)
             throws HttpClientException {
         long remainingNanos = Math.max(1_000_000, deadlineNanos - System.nanoTime());
@@ -160,7 +163,7 @@ public final class JsonHttpClient {
                 send(node, method, path, body, Duration.ofNanos(remainingNanos)), deadlineNanos, method + " " + path);
     }
 
-    /** Waits for an answer. If none has come by the deadline, the request still goes on. */
+    /** Waits for a response. A timeout does not cancel the request. */
     public static <T> T await(CompletableFuture<T> response, long deadlineNanos, String operation)
             throws HttpClientException {
         try {
@@ -222,7 +225,7 @@ public final class JsonHttpClient {
         return text.length() <= MAX_MESSAGE_LENGTH ? text : text.substring(0, MAX_MESSAGE_LENGTH) + "...";
     }
 
-    /** Carries a problem through a future. */
+    /** Carries a checked exception through a future. */
     private static final class WrappedException extends RuntimeException {
         private static final long serialVersionUID = 1L;
         private final transient HttpClientException exception;

@@ -6,14 +6,14 @@ import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
 
-/** Metrics as Prometheus reads them. For any thread. */
+/** Renders metrics in the Prometheus text format. Thread-safe. */
 public final class MetricsText {
-    /** The content type of an answer with metrics. */
+    /** The content type of a metrics response. */
     public static final String CONTENT_TYPE = TextFormat.CONTENT_TYPE_004;
 
     private MetricsText() {}
 
-    /** The text of all registered metrics, with their present values. */
+    /** Renders the current values of all registered metrics. */
     public static String of(CollectorRegistry registry) {
         StringWriter text = new StringWriter();
         try {

@@ -9,8 +9,8 @@ import java.util.logging.Formatter;
 import java.util.logging.LogRecord;
 
 /**
- * Writes time, level, logger and message as one line, and any exception below it. A switch logs on the threads that clients wait
- * for, and the JDK's own formatter reads its pattern anew for each line. Any thread.
+ * Formats time, level, logger and message as one line, followed by any stack trace. Replaces the JDK's formatter, which
+ * parses its pattern for every line, because a switch logs on its critical path. Thread-safe.
  */
 final class LineFormatter extends Formatter {
     private final DateTimeFormatter timeFormat = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSSxx", Locale.ROOT)

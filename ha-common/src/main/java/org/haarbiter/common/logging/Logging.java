@@ -7,9 +7,9 @@ import java.util.logging.Level;
 import java.util.logging.LogManager;
 import java.util.logging.Logger;
 
-/** Sets up logging: one line for each event on standard error, where systemd or a supervisor collects it. */
+/** Configures logging: one line per event on standard error, where systemd or another supervisor collects it. */
 public final class Logging {
-    // Held here: the JDK keeps loggers only weakly, and would forget their levels.
+    // Strong references: the JDK holds loggers weakly and would lose their levels.
     private static final Logger ROOT = Logger.getLogger("");
     private static final Logger RAFT = Logger.getLogger("com.alipay");
     private static final Logger PROTOBUF = Logger.getLogger("com.google.protobuf");
@@ -19,7 +19,7 @@ public final class Logging {
 
     private Logging() {}
 
-    /** From now on the messages of this thread, and of every thread that it starts, begin with the name in brackets. */
+    /** Prefixes the messages of this thread, and of all threads that it starts later, with the name in brackets. */
     public static void labelThread(String name) {
         LABEL.set("[" + name + "] ");
     }
@@ -29,7 +29,9 @@ public final class Logging {
         return label == null ? "" : label;
     }
 
-    /** Sets the format and the levels: ours from INFO on, libraries' from WARNING on. Called once, first thing in main. */
+    /**
+     * Sets the format and the levels: INFO for this project, WARNING for libraries. Call once, at the start of main.
+     */
     public static void configure() {
         configure(UnaryOperator.identity());
     }
@@ -61,7 +63,7 @@ public final class Logging {
         ROOT.setLevel(Level.WARNING);
         ARBITER.setLevel(Level.INFO);
         RAFT.setLevel(Level.SEVERE);
-        // The Raft library's generated messages are older than the protobuf runtime; it says so at each of them.
+        // The Raft library's generated messages predate the protobuf runtime, which warns about each of them.
         PROTOBUF.setLevel(Level.OFF);
     }
 }

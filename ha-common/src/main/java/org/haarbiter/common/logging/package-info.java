@@ -1,4 +1,4 @@
-/** How the processes write their logs. */
+/** Logging configuration. */
 @NullMarked
 package org.haarbiter.common.logging;
 

@@ -1,12 +1,12 @@
 package org.haarbiter.common.model;
 
 /**
- * The acknowledgements that a server's commits wait for.
+ * The acks that a server's commits wait for.
  *
- * @param syncReplicas replicas that acknowledge commits now; -1 where the engine has no such thing
- * @param requiredAcks how many acknowledgements a commit waits for without time limit; 0 where it doesn't wait
- * @param waitingMillis how long commits have waited for acknowledgements without one going through, in ms; 0 while none waits, -1
- *     where that isn't known
+ * @param syncReplicas the number of replicas that currently acknowledge commits; -1 if the engine has no sync replicas
+ * @param requiredAcks the number of acks that a commit waits for without a timeout; 0 if it does not wait
+ * @param waitingMillis how long commits have waited for acks without any completing, in ms; 0 if none is waiting, -1 if
+ *     unknown
  * @param replicas the connections that may acknowledge
  */
 public record AckStatus(int syncReplicas, int requiredAcks, long waitingMillis, ReplicaConnections replicas) {

@@ -7,16 +7,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The node beside which an agent runs, where the member is a whole cluster of nodes, as with Elasticsearch. Each node has an agent.
- * The agent beside the elected node speaks for the member: the cluster's own consensus elects only one.
+ * An agent's local node, if the member is a cluster of nodes, as with Elasticsearch. Each node has an agent. The agent
+ * of the elected node represents the member; the cluster's own consensus elects only one.
  *
- * @param name the node's name, unique in its cluster
- * @param term the term in which the cluster has elected this node; 0 while it has elected another, or none
- * @param cluster identity of the cluster since all of its nodes were last down at once, opaque; empty while unknown. The masters
- *     take it for the member's instance
- * @param nodes the nodes that this node knows to be in the cluster, itself among them, by name, and where each serves clients
- * @param stats what the cluster's indices hold, a sentence each, for people only: nothing is decided by them. Empty where another
- *     node is elected
+ * @param name the node name, unique in its cluster
+ * @param term the term in which this node was elected; 0 if another node or none is elected
+ * @param cluster an opaque identity that changes with each full cluster restart; empty if unknown. The masters use it
+ *     as the member's instance
+ * @param nodes the client address of each cluster node known to this node, including itself, by name
+ * @param stats human-readable index statistics, never used for decisions; empty if another node is elected
  */
 public record ClusterNode(
         String name, long term, String cluster, SortedMap<String, HostPort> nodes, List<String> stats) {
@@ -26,14 +25,14 @@ public record ClusterNode(
         stats = List.copyOf(stats);
     }
 
-    /** A copy without these nodes, which serve no clients. */
+    /** Returns a copy without the given non-serving nodes. */
     public ClusterNode without(Set<String> names) {
         TreeMap<String, HostPort> remaining = new TreeMap<>(nodes);
         remaining.keySet().removeAll(names);
         return new ClusterNode(name, term, cluster, remaining, stats);
     }
 
-    /** True if this node is elected, so that its agent speaks for the member. */
+    /** Whether this node is elected, so that its agent represents the member. */
     public boolean elected() {
         return term > 0;
     }

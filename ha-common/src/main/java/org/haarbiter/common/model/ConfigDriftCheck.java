@@ -9,17 +9,17 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Compares the settings, of all engines, that clients rely on and that aren't replicated. If a replica's differ from its primary's,
- * statements fail or mean something else after a switch. Nobody thinks of the settings then. Stateless.
+ * Compares the unreplicated settings that clients rely on, for all engines. If a replica's settings differ from the
+ * primary's, statements fail or behave differently after a switch, when the cause is easily overlooked. Stateless.
  */
 final class ConfigDriftCheck {
     /**
-     * A replica's client limit is reported if the primary's is more than this many times as high. The agent of a primary may double its
-     * limit for a while.
+     * A replica's connection limit is reported if the primary's exceeds it by more than this factor. A primary's agent
+     * may temporarily double the limit.
      */
     private static final int CLIENT_LIMIT_RATIO = 2;
 
-    /** The vital settings. A replica that differs in these refuses clients once it is the primary, or loses data they take for written. */
+    /** Drift in these settings makes a promoted replica reject clients or lose data that clients consider written. */
     private static final Set<String> CRITICAL_SETTINGS = Set.of(
             "autocommit",
             "completion_type",
@@ -36,7 +36,7 @@ final class ConfigDriftCheck {
             "have_ssl",
             "tls_version");
 
-    /** The settings that must be at least as high as the primary's. With a lower value, statements fail that the primary takes. */
+    /** Settings that must be at least the primary's value. Otherwise statements that the primary accepts would fail. */
     private static final Set<String> AT_LEAST = Set.of(
             "max_allowed_packet",
             "wait_timeout",
@@ -48,7 +48,7 @@ final class ConfigDriftCheck {
             "proto-max-bulk-len",
             "client-query-buffer-limit");
 
-    /** The settings that must be at least as high as the primary's, and in which 0 stands for no limit. */
+    /** Settings that must be at least the primary's value, where 0 means unlimited. */
     private static final Set<String> AT_LEAST_OR_UNLIMITED = Set.of(
             "default_password_lifetime",
             "max_user_connections",
@@ -58,14 +58,17 @@ final class ConfigDriftCheck {
             "maxmemory-clients",
             "timeout");
 
-    /** The settings that must be no higher than the primary's: they are times for which commits wait. */
+    /** Commit delays, which must not exceed the primary's. */
     private static final Set<String> AT_MOST = Set.of("binlog_commit_wait_usec", "binlog_group_commit_sync_delay");
 
-    /** The settings that can't be changed while the server runs. */
+    /** Settings that cannot be changed at runtime. */
     private static final Set<String> RESTART_REQUIRED =
             Set.of("have_ssl", "skip_name_resolve", "innodb_rollback_on_timeout", "disabled_storage_engines");
 
-    /** The only characters allowed in a suggested statement. An agent passes on what its server says, and operators paste the statements. */
+    /**
+     * The characters allowed in a suggested statement. Values come unchecked from the server, and operators paste the
+     * statements.
+     */
     private static final Pattern SAFE_VALUE = Pattern.compile("[\\w ,.:/=+-]*");
 
     private static final Pattern UNQUOTED_VALUE = Pattern.compile("-?\\d+(\\.\\d+)?|ON|OFF");
@@ -76,12 +79,12 @@ final class ConfigDriftCheck {
     private ConfigDriftCheck() {}
 
     /**
-     * The difference that the primary's clients would notice on this replica, with the remedy.
+     * Returns the problem that a differing setting would cause for clients after a promotion.
      *
-     * @param name the setting's name on its server
+     * @param name the server's name for the setting
      * @param replicaValue the replica's value, which differs from the primary's
-     * @param primary the name or the address of the server that has the value {@code primaryValue}
-     * @return null where no client would mind
+     * @param primary the name or address of the server with {@code primaryValue}
+     * @return null if clients are not affected
      */
     static @Nullable Problem difference(String name, String replicaValue, String primaryValue, String primary) {
         String comparison =
@@ -119,13 +122,13 @@ final class ConfigDriftCheck {
                         : Problem.info(
                                 ProblemCode.MISSING_EXTENSIONS,
                                 "Plugins of " + primary + " are not loaded.",
-                                // A replica that refuses writes refuses INSTALL PLUGIN, too.
+                                // A read-only replica also rejects INSTALL PLUGIN.
                                 SAFE_VALUE.matcher(missing).matches()
                                         ? restartRemedy("plugin_load_add='" + missing.replace(',', ';') + "'")
                                         : "Compare SHOW PLUGINS on both servers and load the missing plugins.");
             }
             case ConfigSnapshot.SQL_MODE -> sqlModeDrift(replicaValue, primaryValue, primary);
-            // A host's time zone has another name in summer, and one zone has several names.
+            // Compare offsets: a zone has several names, and its name changes with daylight saving time.
             case ConfigSnapshot.TIME_ZONE ->
                 lastToken(replicaValue).equals(lastToken(primaryValue))
                         ? null
@@ -141,7 +144,7 @@ final class ConfigDriftCheck {
                                 name,
                                 "The time zone tables are empty, unlike those of " + primary + ".",
                                 "On the primary, run: mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql mysql");
-            case ConfigSnapshot.UNCLONED_TABLES -> null; // No client's business.
+            case ConfigSnapshot.UNCLONED_TABLES -> null; // Does not affect clients.
             case ConfigSnapshot.TABLES ->
                 schemaDrift(Severity.WARNING, "tables", "SHOW TABLES", subtract(primaryValue, replicaValue), primary);
             case ConfigSnapshot.INDEXES ->
@@ -207,11 +210,11 @@ final class ConfigDriftCheck {
                         ? drift(name, comparison, sqlRemedy(name, primaryValue))
                         : null;
             case "collation_server" ->
-                // Newer servers call the same by another name.
+                // Newer servers report utf8 as utf8mb3.
                 replicaValue.replaceFirst("^utf8_", "utf8mb3_").equals(primaryValue.replaceFirst("^utf8_", "utf8mb3_"))
                         ? null
                         : drift(name, comparison, sqlRemedy(name, primaryValue));
-            // MySQL takes another value only with an empty data directory.
+            // MySQL accepts a new value only with an empty data directory.
             case "lower_case_table_names" ->
                 drift(name, comparison, "Initialize this server again with the primary's value.");
             case "maxclients" ->
@@ -225,7 +228,10 @@ final class ConfigDriftCheck {
         };
     }
 
-    /** The problem of a Redis replica that already holds more than its {@code maxmemory}, which is lower than the primary's. */
+    /**
+     * The problem of a Redis replica whose data already exceeds its {@code maxmemory}, which is lower than the
+     * primary's.
+     */
     static Problem memoryTooSmall(String replicaValue, String primaryValue, String primary) {
         return Problem.warning(
                 ProblemCode.REPLICA_MEMORY_TOO_SMALL,
@@ -239,10 +245,10 @@ final class ConfigDriftCheck {
                 .withSeverity(CRITICAL_SETTINGS.contains(setting) ? Severity.WARNING : Severity.INFO);
     }
 
-    /** True if a client of the primary would mind this replica's value once it is connected to the replica. */
+    /** Whether the replica's value would affect the primary's clients after a promotion. */
     static boolean affectsClients(String name, String replicaValue, String primaryValue) {
         if (name.equals("have_ssl") || name.equals("activate_all_roles_on_login")) {
-            // A server that has it refuses nobody.
+            // With the feature enabled, no client is rejected.
             return !replicaValue.equals("YES") && !replicaValue.equals("ON");
         }
         double replicaNumber = parseNumber(replicaValue);
@@ -289,7 +295,7 @@ final class ConfigDriftCheck {
                 : sqlRemedy(ConfigSnapshot.TIME_ZONE, primaryValue.split(" ", 2)[0]);
     }
 
-    /** The plugins that were loaded on the primary, and are neither loaded nor built in on the replica. */
+    /** The plugins that are loaded on the primary but neither loaded nor built in on the replica. */
     private static String missingPlugins(String replicaValue, String primaryValue) {
         return Arrays.stream(primaryValue.split(",", -1))
                 .filter(plugin ->
@@ -343,7 +349,7 @@ final class ConfigDriftCheck {
                 : SET_MANUALLY;
     }
 
-    /** The items that only the first list has, in its order. */
+    /** The items of the first list that are not in the second, in their original order. */
     private static String subtract(String list, String excluded) {
         List<String> excludedItems = List.of(excluded.split(",", -1));
         return String.join(
@@ -357,7 +363,7 @@ final class ConfigDriftCheck {
         try {
             return Double.parseDouble(value);
         } catch (NumberFormatException e) {
-            // An agent tells what its server says, whatever that is: nobody can say by how much it differs.
+            // Agents forward server values unchecked, and a non-numeric value cannot be compared.
             return 0;
         }
     }

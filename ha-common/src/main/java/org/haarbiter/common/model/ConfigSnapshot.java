@@ -12,54 +12,58 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * The accounts and settings that clients rely on and the engine doesn't replicate. A replica that differs in them refuses clients,
- * or serves them differently, once it is the primary.
+ * The unreplicated accounts and settings that clients rely on. A replica that differs in them rejects clients, or
+ * serves them differently, after a promotion.
  *
- * @param kind the kind of the account digests; only digests of the same kind can be compared. Empty where accounts aren't known
- * @param accounts a digest of the passwords and rights of each account that clients may use, by name
+ * @param kind the kind of the account digests; only digests of the same kind are comparable. Empty if the accounts are
+ *     unknown
+ * @param accounts a digest of the passwords and privileges of each client account, by name
  * @param settings the server's settings, by name
  */
 public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, SortedMap<String, String> settings) {
-    /** The most accounts, and the most settings. A server with more accounts reports them all in one digest. */
+    /** The maximum number of accounts, and of settings. A server with more accounts reports one combined digest. */
     public static final int MAX_ENTRIES = 32;
 
-    /** How many databases a Redis server has. A replica that lacks a database writes that database's changes into another. */
+    /** Redis: the number of databases. A replica applies changes for a missing database to another one. */
     public static final String DATABASES = "databases";
 
-    /** Redis: the number of bytes that clients' data may take; 0 for no limit. */
+    /** Redis: the memory limit for data, in bytes; 0 for no limit. */
     public static final String MAX_MEMORY = "maxmemory";
 
-    /** Redis: a marker that is present if a replica holds more than {@link #MAX_MEMORY}. That limit only applies once it is the primary. */
+    /** Redis: present if a replica's data exceeds {@link #MAX_MEMORY}, which is enforced only on a primary. */
     public static final String OVER_MAX_MEMORY = "overfull";
 
     /** Redis: the names of all loaded modules, separated by commas. */
     public static final String MODULES = "modules";
 
-    /** Redis: the commands that applications use and that the server lacks or has renamed, separated by commas. */
+    /** Redis: the application commands that are missing or renamed, separated by commas. */
     public static final String RENAMED_COMMANDS = "renamed-commands";
 
     /**
-     * MySQL and MariaDB: the plugins for clients' accounts and tables, separated by commas. Each is written as {@code plugin_load_add}
-     * names it; a built-in plugin has no file.
+     * MySQL and MariaDB: the plugins that client accounts and tables use, separated by commas, in
+     * {@code plugin_load_add} syntax. A built-in plugin has no file.
      */
     public static final String PLUGINS = "plugins";
 
     /** MySQL: the components installed by {@code INSTALL COMPONENT} that clients' statements may need, as {@link #formatList} writes them. */
     public static final String COMPONENTS = "components";
 
-    /** MySQL and MariaDB: the accounts of people and programs on the server's own host, as {@link #formatList} writes them. */
+    /**
+     * MySQL and MariaDB: the accounts of users and programs on the server's own host, as {@link #formatList} writes
+     * them.
+     */
     public static final String LOCAL_ACCOUNTS = "local-accounts";
 
     /** MySQL and MariaDB: the SQL modes, separated by commas. */
     public static final String SQL_MODE = "sql_mode";
 
-    /** MySQL and MariaDB: the time zone as it is set, a space, and the minutes by which its time is ahead of UTC now. */
+    /** MySQL and MariaDB: the configured time zone, a space, and its current UTC offset in minutes. */
     public static final String TIME_ZONE = "time_zone";
 
-    /** MySQL and MariaDB: 1 if time zones can be named, since their tables are filled. */
+    /** MySQL and MariaDB: 1 if the time zone tables are populated, so that named zones work. */
     public static final String TIME_ZONE_NAMES = "time_zone_names";
 
-    /** The tables that a copy of this server would have without their rows, for an operator to read; absent if there are none. */
+    /** The tables whose rows a clone of this server would omit, in human-readable form; absent if there are none. */
     public static final String UNCLONED_TABLES = "uncopied";
 
     /**
@@ -71,16 +75,21 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     /** MySQL and MariaDB: the indexes of the InnoDB tables and each index's columns, in the same form as the tables. */
     public static final String INDEXES = "indexes";
 
-    /** MySQL: the databases that refuse writes, as {@link #formatList} writes them. */
+    /** MySQL: the read-only databases, as {@link #formatList} writes them. */
     public static final String READ_ONLY = "read-only-databases";
 
-    /** The prefix of the {@link #kind} of MySQL and MariaDB accounts. It must change when digests are made of other things. */
+    /**
+     * The prefix of the {@link #kind} of MySQL and MariaDB accounts. Must change whenever the input of the digests
+     * changes.
+     */
     private static final String SQL_KIND_PREFIX = "sql+login ";
 
-    /** The digest of an account that has just changed: other members may hear of the change a moment later. */
+    /** The digest of an account that has just changed; the change may not have replicated yet. */
     private static final String UNSETTLED = "?";
 
-    /** The characters that a name in {@link #formatList} can't have: separators, and characters unfit for a terminal. */
+    /**
+     * The characters not allowed in a name in {@link #formatList}: separators, and characters unsafe for a terminal.
+     */
     private static final Pattern UNSAFE_NAME_CHARS = Pattern.compile("[^\\p{L}\\p{N}_$-]");
 
     /** Nothing is known. */
@@ -94,10 +103,10 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     }
 
     /**
-     * A setup with these accounts and no settings.
+     * Creates a snapshot with these accounts and no settings.
      *
      * @param digests the digests of any number of accounts, by name
-     * @param combinedDigest makes one digest of all accounts, if there are too many
+     * @param combinedDigest computes one digest for all accounts if there are too many
      */
     public static ConfigSnapshot ofAccounts(
             String kind, SortedMap<String, String> digests, UnaryOperator<String> combinedDigest) {
@@ -107,12 +116,12 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
         return new ConfigSnapshot(kind, reported, Collections.emptySortedMap());
     }
 
-    /** The {@link #kind} of accounts of a MySQL or MariaDB server of this version. Other releases have other rights. */
+    /** The account {@link #kind} for a MySQL or MariaDB version. Privileges differ between release series. */
     public static String sqlKind(String version) {
         return SQL_KIND_PREFIX + ServerVersion.of(version);
     }
 
-    /** A copy in which accounts and tables that have changed since the earlier setup aren't compared. */
+    /** Returns a copy that excludes from comparison the accounts and tables that changed since the earlier snapshot. */
     public ConfigSnapshot settledSince(ConfigSnapshot before) {
         TreeMap<String, String> settled = new TreeMap<>(accounts);
         settled.replaceAll((name, digest) -> digest.equals(before.accounts.get(name)) ? digest : UNSETTLED);
@@ -126,7 +135,7 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     }
 
     /**
-     * The value of a setting that is a list of names, each with a detail.
+     * Formats a list of names, each with a detail, as a setting value.
      *
      * @param items any number of items; more than {@value #MAX_ENTRIES} are written as one digest
      */
@@ -147,7 +156,7 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
         return new ConfigSnapshot(kind, accounts, updated);
     }
 
-    /** True if this replica holds more data than it may as a primary, and not because the given primary is full. */
+    /** Whether this replica's data exceeds its memory limit, and that limit is lower than the primary's. */
     public boolean tooSmallFor(ConfigSnapshot primary) {
         String replicaValue = settings.get(MAX_MEMORY);
         String primaryValue = primary.settings.get(MAX_MEMORY);
@@ -158,9 +167,9 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     }
 
     /**
-     * The ways in which this replica would serve the primary's clients differently from the primary.
+     * Returns the differences from the primary that would affect clients after this replica's promotion.
      *
-     * @param primary the setup of the server that is called {@code name}
+     * @param primary the snapshot of the server named {@code primaryName}
      * @return the problems, without a subject
      */
     public List<Problem> differences(ConfigSnapshot primary, String primaryName) {

@@ -3,23 +3,23 @@ package org.haarbiter.common.model;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * Why a replica beside an agent couldn't follow another server of the group.
+ * Why an agent's server could not replicate from another server of the group.
  *
- * @param reason a sentence with what to do, without any password
- * @param rejected the server is there and refuses the account that replicas log in with. Waiting doesn't mend that; an operator must
+ * @param reason the cause and the remedy; contains no password
+ * @param rejected true if the server is reachable but rejects the replication account, which only an operator can fix
  */
 public record ConnectivityFailure(String reason, boolean rejected) {
-    /** Makes the reason printable, since parts of it come from other hosts. */
+    /** Sanitizes the reason, because parts of it come from other hosts. */
     public ConnectivityFailure {
         reason = TextSanitizer.sanitize(reason);
     }
 
-    /** The case of a server that is absent, or isn't at the address where others look for it. */
+    /** The server is down, or not reachable at its advertised address. */
     public static ConnectivityFailure unreachable(String reason) {
         return new ConnectivityFailure(reason, false);
     }
 
-    /** The case of a server that refuses the account. */
+    /** The server rejects the replication account. */
     public static ConnectivityFailure rejected(String reason) {
         return new ConnectivityFailure(reason, true);
     }

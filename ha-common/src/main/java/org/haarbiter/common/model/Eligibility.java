@@ -7,19 +7,20 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The facts for or against a server as a primary, beyond its present state. Its agent finds them out while the server is a
- * replica, so that an operator reads them before a failure and not during one.
+ * A server's eligibility for promotion, apart from its current state. The agent determines it while the server is a
+ * replica, so that operators learn of blockers before a failure.
  *
- * @param blockers the promotion blockers. While there is one, the server is not promoted automatically
- * @param connectivityFailures the members of the group that a replica beside this agent couldn't follow, by name
- * @param purged the history that the server can't hand out to a replica any more, in the engine's own form; empty if it has all, or
- *     that isn't known
- * @param lostMillis the longest span of writes before the server's last restart that its data may lack, in ms; 0 if it lacks
- *     nothing, -1 if that isn't known
- * @param empty the server holds no data
- * @param rejectsReads the server refuses read-only clients, so none should be sent there; it can be promoted all the same
- * @param config the accounts and settings that should be as on the primary, and aren't replicated
- * @param prior the position before the server's last restart, until the server has replicated or taken writes again
+ * @param blockers the promotion blockers; any of them prevents automatic promotion
+ * @param connectivityFailures the members that this server could not replicate from, by name
+ * @param purged the history that the server can no longer send to a replica, in the engine's format; empty if none or
+ *     unknown
+ * @param lostMillis the longest span of writes that the server may have lost in its last restart, in ms; 0 for none, -1
+ *     if unknown
+ * @param empty true if the server has no data
+ * @param rejectsReads true if the server rejects read-only clients, so none should be routed to it; it can still be
+ *     promoted
+ * @param config the unreplicated accounts and settings that should match the primary's
+ * @param prior the position before the server's last restart, until the server has replicated or accepted writes again
  */
 public record Eligibility(
         List<Problem> blockers,
@@ -31,7 +32,7 @@ public record Eligibility(
         ConfigSnapshot config,
         PriorPosition prior) {
 
-    /** Nothing is known against the server, nor for it. */
+    /** The eligibility is unknown. */
     public static final Eligibility UNKNOWN = new Eligibility(List.of(), Collections.emptySortedMap(), "", -1, false);
 
     /** Copies the collections. */
@@ -40,7 +41,7 @@ public record Eligibility(
         connectivityFailures = Collections.unmodifiableSortedMap(new TreeMap<>(connectivityFailures));
     }
 
-    /** The fitness of a server that takes readers, and whose setup isn't compared. */
+    /** Creates the eligibility of a server that accepts reads and whose configuration is not compared. */
     public Eligibility(
             List<Problem> blockers,
             SortedMap<String, ConnectivityFailure> connectivityFailures,
@@ -58,7 +59,9 @@ public record Eligibility(
                 PriorPosition.NONE);
     }
 
-    /** The obstacle that forbids managing the server in any role, even on an operator's command; null if there is none. */
+    /**
+     * The blocker that forbids managing the server in any role, even on an operator's command; null if there is none.
+     */
     public @Nullable Problem unsupportedMode() {
         for (Problem blocker : blockers) {
             if (blocker.code() == ProblemCode.SERVER_MODE_UNSUPPORTED) {
@@ -68,18 +71,18 @@ public record Eligibility(
         return null;
     }
 
-    /** A copy with other obstacles. */
+    /** A copy with these blockers. */
     public Eligibility withBlockers(List<Problem> newBlockers) {
         return new Eligibility(
                 newBlockers, connectivityFailures, purged, lostMillis, empty, rejectsReads, config, prior);
     }
 
-    /** A copy with another set of members that can't be followed from here. */
+    /** A copy with these connectivity failures. */
     public Eligibility withConnectivityFailures(SortedMap<String, ConnectivityFailure> failures) {
         return new Eligibility(blockers, failures, purged, lostMillis, empty, rejectsReads, config, prior);
     }
 
-    /** A copy with this setup of the server. */
+    /** A copy with this configuration snapshot. */
     public Eligibility withConfig(ConfigSnapshot newConfig) {
         return new Eligibility(
                 blockers, connectivityFailures, purged, lostMillis, empty, rejectsReads, newConfig, prior);
@@ -91,7 +94,7 @@ public record Eligibility(
                 blockers, connectivityFailures, purged, lostMillis, empty, rejectsReads, config, newPrior);
     }
 
-    /** A copy that says whether the server refuses readers. */
+    /** A copy with this value of {@link #rejectsReads}. */
     public Eligibility withRejectsReads(boolean rejects) {
         return new Eligibility(blockers, connectivityFailures, purged, lostMillis, empty, rejects, config, prior);
     }

@@ -1,15 +1,16 @@
 package org.haarbiter.common.model;
 
 /**
- * Identifies the newest decision about a group that a goal is based on. An agent stores the stamp of its goal and reports it, so that
- * masters whose log was restored or lost can tell that the agent knows a decision that they do not.
+ * Identifies the latest decision about a group that a goal is based on. An agent persists and reports the stamp of its
+ * goal, so that masters whose log was restored or lost can detect decisions that they are missing.
  *
- * @param groupId tells the group from others of the same name. It is drawn at the first adoption, and kept when the group moves to another
- *     arbiter cluster or empty masters adopt it again; 0 only in {@link #NONE}
+ * @param groupId distinguishes the group from others of the same name. Chosen randomly at the first adoption, and kept
+ *     when the group moves to another arbiter cluster or masters with an empty log adopt it again; 0 only in
+ *     {@link #NONE}
  * @param epoch the group's epoch; 0 only in {@link #NONE}
  * @param revision counts the decisions about the group's primary, members and durability, from 1
  * @param token differs between two logs that reach the same epoch and revision by different decisions
- * @param primary the member that may take writes after this decision; empty while a switch has not chosen one
+ * @param primary the member that may be writable after this decision; empty until a switch has selected one
  */
 public record EpochStamp(long groupId, long epoch, long revision, long token, String primary) {
     /** No decision is known. */

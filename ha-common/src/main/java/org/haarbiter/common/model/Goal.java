@@ -7,24 +7,25 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The complete wanted state of one member. Losing or repeating a goal costs nothing: the next goal says it all again.
+ * The complete desired state of one member. A lost or repeated goal is harmless, because every goal is self-contained.
  *
- * @param term the master's Raft term; an agent accepts no goal whose term is older than the newest it has seen
- * @param epoch the group's fencing number; an agent accepts no goal whose epoch is older than the newest it has seen
- * @param role what the member shall be
- * @param source the server that a {@link TargetRole#REPLICA} follows; null otherwise
- * @param targetPosition the position a {@link TargetRole#PRIMARY} must have applied before it opens writes; empty for none. With a
- *     {@link TargetRole#REPLICA} it means that a planned switch waits until this replica holds what the primary does. With
- *     {@link TargetRole#REBUILT} it means that a copy must hold this position, which can't be had in another way
- * @param leaseMillis how long a primary may write after it sent the heartbeat that was answered; 0 for other roles
- * @param requiredAcks how many acknowledgements each commit of a primary waits for; 0 for none
- * @param sendsAcks a replica acknowledges what it receives
- * @param primaryPosition the primary's position as last seen; empty where unknown. A replica that lost acknowledged input at a
- *     restart is complete again once it covers this position
+ * @param term the master's Raft term; an agent rejects goals with a term below the highest it has seen
+ * @param epoch the group's fencing token; an agent rejects goals with an epoch below the highest it has seen
+ * @param role the desired role
+ * @param source the replication source of a {@link TargetRole#REPLICA}; otherwise null
+ * @param targetPosition the position that a {@link TargetRole#PRIMARY} must apply before it enables writes; empty for
+ *     none. For a {@link TargetRole#REPLICA}, it means that a switchover is waiting for this replica to catch up. For
+ *     {@link TargetRole#REBUILT}, it is a position that the cloned data must contain and that cannot be reached
+ *     otherwise
+ * @param leaseMillis how long a primary may stay writable after it sent the acknowledged heartbeat; 0 for other roles
+ * @param requiredAcks the number of acks that each commit on a primary waits for; 0 for none
+ * @param sendsAcks true if a replica acknowledges what it receives
+ * @param primaryPosition the primary's last reported position; empty if unknown. A replica that lost acknowledged
+ *     transactions in a restart is complete again once it covers this position
  * @param peers the members that may extend a primary's lease when no master does
- * @param reason the sentence an operator reads
- * @param otherMembers where the group's other members serve, by name: the agent tries once in a while whether a replica could follow them
- * @param stamp the newest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
+ * @param reason an explanation for the operator
+ * @param otherMembers the addresses of the group's other members, by name, for the agent's periodic connectivity check
+ * @param stamp the latest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
  */
 public record Goal(
         long term,
@@ -46,7 +47,7 @@ public record Goal(
         otherMembers = Collections.unmodifiableSortedMap(new TreeMap<>(otherMembers));
     }
 
-    /** A goal that names no other members. */
+    /** Creates a goal without other members or a stamp. */
     public Goal(
             long term,
             long epoch,
@@ -111,7 +112,7 @@ public record Goal(
                 newStamp);
     }
 
-    /** A copy with another position of the primary. */
+    /** A copy with this primary position. */
     public Goal withPrimaryPosition(String position) {
         return new Goal(
                 term,
@@ -146,8 +147,8 @@ public record Goal(
     }
 
     /**
-     * True unless this goal is of a leader before the one whose goal an agent has. Within one cluster a newer epoch never comes with an
-     * older term. It does when the group has moved to another cluster, which counts its own terms.
+     * True unless this goal comes from an earlier leader than the agent's accepted goal. A higher epoch comes with a
+     * lower term only after the group has moved to another arbiter cluster, which has its own terms.
      */
     public boolean supersedes(long acceptedTerm, long acceptedEpoch) {
         return term >= acceptedTerm || epoch > acceptedEpoch;

@@ -3,15 +3,16 @@ package org.haarbiter.common.model;
 /**
  * An agent's message to a master.
  *
- * @param session drawn anew at each start of the agent; answers to another session are ignored
- * @param sequence grows by one with each heartbeat of the session; the agent keeps the send time of each
- * @param probedAfterSequence the newest heartbeat of this session whose answer had come before the last probe of the server began; 0 if
- *     there is none. Only answers by the leader of the accepted term count. The sighting is newer than that answer
+ * @param session chosen randomly at each agent start; responses for another session are ignored
+ * @param sequence incremented with each heartbeat of the session; the agent records the send time of each
+ * @param probedAfterSequence the latest heartbeat of this session whose response arrived before the last probe of the
+ *     server began, so that the report is newer than that response; 0 for none. Only responses from the leader of the
+ *     accepted term count
  * @param report the agent's report on its server
  */
 public record Heartbeat(long session, long sequence, long probedAfterSequence, MemberReport report) {
 
-    /** A heartbeat whose probe isn't known to be newer than any answer. */
+    /** Creates a heartbeat whose probe is not known to be newer than any response. */
     public Heartbeat(long session, long sequence, MemberReport report) {
         this(session, sequence, 0, report);
     }

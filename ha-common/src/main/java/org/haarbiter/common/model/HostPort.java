@@ -1,7 +1,7 @@
 package org.haarbiter.common.model;
 
 /**
- * Where a server listens: a host name or literal address, and a port.
+ * A server address: a host name or IP literal, and a port.
  *
  * @param host host name, IPv4 or IPv6 literal (without brackets); never empty
  * @param port 1 to 65535
@@ -19,9 +19,9 @@ public record HostPort(String host, int port) implements Comparable<HostPort> {
     }
 
     /**
-     * Reads {@code host:port} or {@code [v6]:port}.
+     * Parses {@code host:port} or {@code [v6]:port}.
      *
-     * @throws IllegalArgumentException naming the text and what was expected
+     * @throws IllegalArgumentException with the text and the expected format
      */
     public static HostPort parse(String text) {
         int colon = text.lastIndexOf(':');
@@ -50,8 +50,8 @@ public record HostPort(String host, int port) implements Comparable<HostPort> {
     }
 
     /**
-     * True if the host is written as a loopback address, which only this machine reaches. Names aren't resolved: their addresses may
-     * change tomorrow. The method isn't named like a getter, since getters are written into the log.
+     * Whether the host is written as a loopback address. Names are not resolved, because their addresses may change.
+     * Not named like a getter, because getters are serialized into the log.
      */
     public boolean onLoopback() {
         return host.matches("127(\\.\\d{1,3}){3}|::1|localhost");
@@ -62,7 +62,7 @@ public record HostPort(String host, int port) implements Comparable<HostPort> {
         return host.indexOf(':') >= 0 || host.chars().allMatch(c -> c == '.' || (c >= '0' && c <= '9'));
     }
 
-    /** {@code host:port}, with brackets round an IPv6 address; {@link #parse} reads it back. */
+    /** Returns {@code host:port}, with brackets around an IPv6 address; the inverse of {@link #parse}. */
     @Override
     public String toString() {
         return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;

@@ -1,17 +1,18 @@
 package org.haarbiter.common.model;
 
-/** The rules about the end of a lease that masters and agents must share. */
+/** The lease expiry rules shared by masters and agents. */
 public final class Leases {
     private static final long MIN_FENCING_MILLIS = 3_000;
 
     private Leases() {}
 
     /**
-     * The time after the end of its lease in which a primary may still be closing, if its commits wait for acknowledgements. That
-     * primary does no harm meanwhile. A replica is promoted once enough replicas are sealed, and then none of the old primary's writes
-     * is acknowledged any more. Only an operator who accepts a loss gives up that proof, so then the masters wait this much longer.
+     * How long after its lease expires a primary whose commits wait for acks may take to finish fencing. This is safe:
+     * a replica is promoted only when enough replicas are sealed, after which no write on the old primary is
+     * acknowledged. If an operator accepts data loss, that proof does not apply, and the masters also wait for this
+     * time.
      *
-     * @param leaseMillis how long a lease lasts, in ms
+     * @param leaseMillis the lease duration in ms
      */
     public static long fencingMillis(long leaseMillis) {
         return Math.max(leaseMillis, MIN_FENCING_MILLIS);

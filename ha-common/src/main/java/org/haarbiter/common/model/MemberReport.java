@@ -9,21 +9,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * An agent's latest report on its server.
  *
- * @param identity the member that the agent speaks for, from the agent's settings
- * @param server the state of a server and its process
- * @param replication the source that a server follows, and the data that it holds
- * @param epochs the goals that the agent has accepted and carried out
- * @param ackStatus the acknowledgements that a server's commits wait for
- * @param data how far the server's data can be trusted
- * @param priority the order of promotion among members that hold the same data: the lowest number goes first; usually 100. 0 if
- *     settings forbid automatic promotion
- * @param peerLeaseStatus the leases among the agents of the group
- * @param watchdog what a service manager does when the agent ends or stands still
- * @param node the node beside the agent, if the member is a cluster; null if it is one server. With a cluster, the other
- *     components describe the cluster as this node sees it. Only a {@code state} of dead, hung or starting and the {@code
- *     instance} are the node's own
+ * @param identity the member that the agent represents, from the agent's settings
+ * @param server the state of the server and its process
+ * @param replication the server's replication source and positions
+ * @param epochs the goals that the agent has accepted and applied
+ * @param ackStatus the acks that the server's commits wait for
+ * @param data the integrity of the server's data
+ * @param priority the promotion order among equally advanced members, lowest first; usually 100. 0 if the settings
+ *     forbid automatic promotion
+ * @param peerLeaseStatus the state of the group's peer leases
+ * @param watchdog what the service manager does if the agent exits or hangs
+ * @param node the agent's local node if the member is a cluster; null for a single server. For a cluster, the other
+ *     components describe the cluster as seen by this node; only {@code instance} and a {@code state} of dead, hung or
+ *     starting refer to the node itself
  * @param problems the problems that the agent has detected, other than the promotion blockers in {@code eligibility}
- * @param eligibility the facts for or against the server's promotion
+ * @param eligibility the server's eligibility for promotion
  */
 public record MemberReport(
         Identity identity,
@@ -40,7 +40,7 @@ public record MemberReport(
         Eligibility eligibility)
         implements ServerFacts {
 
-    /** The {@link #priority} of a member that is promoted only if no other member could be. */
+    /** The {@link #priority} of a member that is promoted only as a last resort. */
     public static final int LAST_PRIORITY = 10_000;
 
     /** Copies the list. */
@@ -49,19 +49,22 @@ public record MemberReport(
     }
 
     /**
-     * The member that the agent speaks for, from the agent's settings.
+     * The member that the agent represents, from the agent's settings.
      *
-     * @param group the group the member belongs to, from the agent's settings
-     * @param member the member's name, unique in its group
-     * @param site the data centre
-     * @param engine the engine's name, for people only
+     * @param group the member's group
+     * @param member the member name, unique in its group
+     * @param site the member's site
+     * @param engine the engine name, for display only
      * @param positionKind how {@code received} and {@code applied} are compared
-     * @param address where clients and replicas reach the server
+     * @param address the server's address for clients and replicas
      */
     public record Identity(
             String group, String member, String site, String engine, PositionKind positionKind, HostPort address) {
 
-        /** Copies of these problems with this member as their subject, and with the {@code hactl} command that their code calls for. */
+        /**
+         * Returns copies of the problems with this member as their subject, and with the {@code hactl} command for
+         * their code.
+         */
         public List<Problem> attributeProblems(List<Problem> problems) {
             return problems.isEmpty()
                     ? List.of()
@@ -78,26 +81,28 @@ public record MemberReport(
     }
 
     /**
-     * The goals that the agent has accepted and carried out.
+     * The goals that the agent has accepted and applied.
      *
-     * @param acceptedTerm the master term of the newest goal that was accepted; 0 before the first
-     * @param acceptedEpoch the epoch of the newest goal that was accepted; 0 before the first
-     * @param sealedEpoch the server's input has been cut since the goal with this epoch; 0 while it isn't sealed
-     * @param fencedEpoch the server has been refusing all client writes since the goal with this epoch; 0 while it isn't fenced
-     * @param writableEpoch the agent opened writes under this epoch and they are open; 0 otherwise
+     * @param acceptedTerm the master term of the latest accepted goal; 0 before the first
+     * @param acceptedEpoch the epoch of the latest accepted goal; 0 before the first
+     * @param sealedEpoch the epoch of the goal since which the server has been sealed; 0 if it is not sealed
+     * @param fencedEpoch the epoch of the goal since which the server has been fenced; 0 if it is not fenced
+     * @param writableEpoch the epoch in which the agent enabled writes, if they are still enabled; otherwise 0
      */
     public record Epochs(
             long acceptedTerm, long acceptedEpoch, long sealedEpoch, long fencedEpoch, long writableEpoch) {}
 
     /**
-     * How far the server's data can be trusted.
+     * The integrity of the server's data.
      *
-     * @param historyComplete everything this server ever acknowledged is in {@code received}; false after a restart that may have
-     *     dropped it, until the server has caught up
-     * @param rebuilding the server's data is being replaced by a copy of another server's: it isn't whole, and positions mean nothing
-     * @param errantTransactions transactions that only this server held and that its agent has saved, as a sentence; empty for none
-     * @param unconfirmedStart this server process has neither caught up with a primary nor been promoted, so it may have started from a
-     *     restored copy. Its agent cannot tell, because the agent's state may be part of that copy
+     * @param historyComplete true if {@code received} contains everything that this server ever acknowledged; false
+     *     after a restart that may have lost some of it, until the server has caught up
+     * @param rebuilding true while the data is being replaced from a donor; it is then incomplete, and positions are
+     *     meaningless
+     * @param errantTransactions a description of the errant transactions that the agent has exported; empty for none
+     * @param unconfirmedStart true if this server process has neither caught up with a primary nor been promoted, so it
+     *     may have started from a restored backup. The agent cannot detect that, because its own state may be part of
+     *     the backup
      */
     public record DataStatus(
             boolean historyComplete, boolean rebuilding, String errantTransactions, boolean unconfirmedStart) {}
@@ -177,22 +182,22 @@ public record MemberReport(
         return priority > 0;
     }
 
-    /** The agent's name among all agents of its group: the member's name, and in a cluster the node's name too. */
+    /** The agent's unique name in its group: the member name, plus the node name for a cluster. */
     public String agentName() {
         return node == null ? member() : member() + "/" + node.name();
     }
 
     /**
-     * True if the agent has reached its server since the agent started. Before that the sighting is only about the agent, and
-     * {@code detail} says why it doesn't reach the server. Nothing follows from that for the server, which may be taking writes.
+     * Whether the agent has connected to its server since the agent started. Until then the report describes only the
+     * agent, and {@code detail} gives the cause. It implies nothing about the server, which may be writable.
      */
     public boolean serverReached() {
         return !instance().isEmpty();
     }
 
     /**
-     * True if the two differ at most in the figures that move while all is well. These are the positions, the lag, and the times since
-     * the source was heard, a commit began to wait and a peer asked.
+     * Whether the reports differ at most in the values that change in normal operation: the positions, the lag, the
+     * time since the source was last seen, the commit wait time, and the time since the last peer lease request.
      */
     public boolean equalsIgnoringProgress(MemberReport other) {
         return Objects.equals(identity, other.identity)
@@ -213,7 +218,9 @@ public record MemberReport(
                 && Objects.equals(eligibility, other.eligibility);
     }
 
-    /** A copy with other figures; see {@link #equalsIgnoringProgress}. The times are in ms, and -1 if unknown. */
+    /**
+     * A copy with these progress values; see {@link #equalsIgnoringProgress}. The times are in ms, and -1 if unknown.
+     */
     public MemberReport withProgress(
             String received,
             String applied,
@@ -244,7 +251,7 @@ public record MemberReport(
         return with(watchdog, newProblems, eligibility);
     }
 
-    /** A copy with another fitness. */
+    /** A copy with this eligibility. */
     public MemberReport withEligibility(Eligibility newEligibility) {
         return with(watchdog, problems, newEligibility);
     }
@@ -266,20 +273,20 @@ public record MemberReport(
                 eligibility);
     }
 
-    /** A copy with another guard. */
+    /** A copy with this watchdog status. */
     public MemberReport withWatchdog(WatchdogStatus newWatchdog) {
         return with(newWatchdog, problems, eligibility);
     }
 
     /**
-     * The sighting of a whole cluster, made from this sighting by one node's agent.
+     * Derives the report for the whole cluster from this report by one node's agent.
      *
      * @param newState the cluster's state
-     * @param reason one sentence with the evidence; may be empty
-     * @param term the newest master term of which all agents behind this sighting have accepted a goal
-     * @param nonServingNodes nodes that serve no clients, though the cluster may still count them in
+     * @param reason the evidence for the state; may be empty
+     * @param term the highest master term from which all contributing agents have accepted a goal
+     * @param nonServingNodes nodes that serve no clients, although the cluster may still list them
      * @param newProblems the cluster's problems
-     * @throws IllegalStateException where the member is one server
+     * @throws IllegalStateException if the member is a single server
      */
     public MemberReport ofCluster(
             ServerState newState, String reason, long term, Set<String> nonServingNodes, List<Problem> newProblems) {

@@ -1,9 +1,9 @@
 package org.haarbiter.common.model;
 
 /**
- * Another member of the group as its primary's agent is told of it.
+ * Another member of the group, as sent to the primary's agent.
  *
- * @param member the member's name
- * @param agent where its agent listens for the group's other agents
+ * @param member the member name
+ * @param agent its agent's address for peer connections
  */
 public record Peer(String member, HostPort agent) {}

@@ -1,13 +1,13 @@
 package org.haarbiter.common.model;
 
 /**
- * The answer to a {@link PeerLeaseRequest}.
+ * The response to a {@link PeerLeaseRequest}.
  *
- * @param member the answering member
- * @param session the asking agent's session
+ * @param member the responding member
+ * @param session the requesting agent's session
  * @param round the request's round
- * @param epoch the newest epoch that the answering agent knows
- * @param granted the answering agent promises that no other member takes writes by its doing until the lease is over
- * @param reason why the lease isn't granted, a sentence; empty where granted
+ * @param epoch the highest epoch known to the responding agent
+ * @param granted true if the responding agent will not help another member become writable before the lease expires
+ * @param reason why the lease was denied; empty if granted
  */
 public record PeerLeaseResponse(String member, long session, long round, long epoch, boolean granted, String reason) {}

@@ -5,15 +5,16 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An agent's report on the leases that the agents of a group give each other while no master can be reached.
+ * An agent's report on the peer leases that a group's agents grant each other while no master is reachable.
  *
- * @param agent where the agent listens for the group's other agents; null if it doesn't
- * @param peerNames for a primary: the names in the newest peer list that its agent has accepted. It goes on only if all of them agree
- * @param persistedEpoch the newest epoch on the agent's disk. The agent never again gives a lease to a primary of an older epoch,
- *     whatever happens to the agent
- * @param leaseGranted a lease that the agent gave, or may have given before it was restarted, may still be running
- * @param lastRequestMillis how long ago the agent of the group's primary last asked this agent for a lease, in ms; -1 for never
- * @param stamp the stamp of the newest goal that this agent has accepted, or that an earlier agent has stored
+ * @param agent the agent's address for peer connections; null if it accepts none
+ * @param peerNames for a primary, the names in the latest peer list that its agent has accepted. It stays writable only
+ *     if all of them grant a lease
+ * @param persistedEpoch the highest epoch on the agent's disk. The agent never grants a lease for a lower epoch, even
+ *     after a crash
+ * @param leaseGranted true if a lease that the agent granted, or may have granted before a restart, may still be valid
+ * @param lastRequestMillis the time since the last lease request from the primary's agent, in ms; -1 for never
+ * @param stamp the stamp of the latest goal that this agent has accepted or an earlier agent process has persisted
  */
 public record PeerLeaseStatus(
         @Nullable HostPort agent,
@@ -22,7 +23,7 @@ public record PeerLeaseStatus(
         boolean leaseGranted,
         long lastRequestMillis,
         EpochStamp stamp) {
-    /** The report of an agent that gives no leases and asks for none. */
+    /** The report of an agent that neither grants nor requests peer leases. */
     public static final PeerLeaseStatus NONE = new PeerLeaseStatus(null, List.of(), 0, false, -1, EpochStamp.NONE);
 
     /** Copies the list. */

@@ -3,15 +3,15 @@ package org.haarbiter.common.model;
 import java.util.List;
 
 /**
- * The members whose agreement a primary needs to go on when no master confirms it any more. All must agree, since any of them may
- * be promoted.
+ * The members that must grant a peer lease for a primary to stay writable when no master renews its lease. All must
+ * grant it, because any of them could be promoted.
  *
- * @param peers by name
- * @param leaseEnabled true if the primary may go on by their agreement. False until the log knows that the primary has this list, and
- *     where the policy is to fence
+ * @param peers sorted by name
+ * @param leaseEnabled true if the primary may use peer leases. False until the log records that the primary has this
+ *     list, and if the policy is to fence
  */
 public record PeerList(List<Peer> peers, boolean leaseEnabled) {
-    /** The empty list: no peer can be asked for a lease. */
+    /** The empty list, which allows no peer lease. */
     public static final PeerList NONE = new PeerList(List.of(), false);
 
     /** Copies the list. */

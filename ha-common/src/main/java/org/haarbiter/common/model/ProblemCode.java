@@ -101,7 +101,7 @@ public enum ProblemCode {
     ES_INDEX_STATS_UNAVAILABLE,
     ES_INDEX_BLOCKED,
 
-    // Groups and members, as the masters see them
+    // Groups and members, detected by the masters
     GROUP_NOT_ADOPTED,
     LOG_BEHIND_AGENTS,
     FAILOVER_BLOCKED,

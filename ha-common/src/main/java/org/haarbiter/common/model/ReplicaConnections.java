@@ -6,17 +6,17 @@ import java.util.List;
 /**
  * The replication connections that may acknowledge a server's writes. Immutable.
  *
- * <p>MySQL and Redis say which connections acknowledge, so {@code syncReplicas} equals the size of the list. MariaDB reports only
- * their number, so its list has the asynchronous connections too.
+ * <p>MySQL and Redis report which connections acknowledge, so {@code syncReplicas} equals the size of the list. MariaDB
+ * reports only their number, so its list includes the asynchronous connections.
  *
- * @param syncReplicas how many of the connections acknowledge; -1 if the connections are unknown
+ * @param syncReplicas the number of connections that acknowledge; -1 if the connections are unknown
  * @param connections at most {@value #MAX_CONNECTIONS}, sorted
  */
 public record ReplicaConnections(int syncReplicas, List<Connection> connections) {
     /** The maximum number of connections that are reported. */
     public static final int MAX_CONNECTIONS = 128;
 
-    /** The server was not asked, or did not respond. */
+    /** The server was not queried, or did not respond. */
     public static final ReplicaConnections UNKNOWN = new ReplicaConnections(-1, List.of());
 
     /** No connection acknowledges. */

@@ -3,15 +3,15 @@ package org.haarbiter.common.model;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source that a server follows, and the data that it holds.
+ * A server's replication source and positions.
  *
- * @param source the server that this server is configured to follow; null for none
- * @param receiving the server's input from the source is connected and running
- * @param applying what was received is being applied without error
- * @param received everything the server holds, received or applied; in the engine's own form
- * @param applied everything the server has applied
- * @param lagMillis the server's lag, in ms; -1 where unknown
- * @param sourceLastSeenMillis how long ago the source was last heard through replication, in ms; -1 where unknown
+ * @param source the configured replication source; null for none
+ * @param receiving true if the receiver thread is connected and running
+ * @param applying true if the applier thread is running without error
+ * @param received everything that the server has received or applied, in the engine's format
+ * @param applied everything that the server has applied
+ * @param lagMillis the replication lag in ms; -1 if unknown
+ * @param sourceLastSeenMillis the time since the last replication traffic from the source, in ms; -1 if unknown
  */
 public record ReplicationStatus(
         @Nullable HostPort source,
@@ -24,7 +24,7 @@ public record ReplicationStatus(
     /** Nothing is known. */
     public static final ReplicationStatus UNKNOWN = new ReplicationStatus(null, false, false, "", "", -1, -1);
 
-    /** The same positions, with what is known of the replication's threads now. */
+    /** A copy with the same positions and this state of the replication threads. */
     public ReplicationStatus withThreads(boolean nowReceiving, boolean nowApplying, long lastSeenMillis) {
         return new ReplicationStatus(source, nowReceiving, nowApplying, received, applied, lagMillis, lastSeenMillis);
     }

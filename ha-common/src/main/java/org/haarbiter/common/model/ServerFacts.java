@@ -2,12 +2,15 @@ package org.haarbiter.common.model;
 
 import org.jspecify.annotations.Nullable;
 
-/** The facts about a server that an engine observes and its agent passes on. They are made in three parts, and read one by one. */
+/**
+ * The server state that an engine observes and its agent reports. Consists of three parts, with an accessor for each
+ * field.
+ */
 public interface ServerFacts {
     /** The state of a server and its process. */
     ServerStatus server();
 
-    /** The source that a server follows, and the data that it holds. */
+    /** The server's replication source and positions. */
     ReplicationStatus replication();
 
     /** The acknowledgements that a server's commits wait for. */

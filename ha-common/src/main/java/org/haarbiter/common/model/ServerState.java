@@ -1,17 +1,23 @@
 package org.haarbiter.common.model;
 
-/** A server's state, as far as its agent can tell. The four ways of not serving are kept apart: each needs a different response. */
+/**
+ * A server's state as observed by its agent. There are four kinds of unavailability, because each needs different
+ * handling.
+ */
 public enum ServerState {
-    /** The agent can't tell (wrong credentials, never reached). Never a reason to act. */
+    /** The agent cannot determine the state (wrong credentials, never connected). Never triggers an action. */
     UNKNOWN,
-    /** The server answers, and takes commands. */
+    /** The server responds and accepts commands. */
     RUNNING,
-    /** The server's process exists and will listen later: initialising, recovering after a crash, loading. */
+    /** The process exists but is not listening yet: it is initializing, in crash recovery, or loading data. */
     STARTING,
-    /** The server answers on an open connection but turns clients or writes away: too many connections, full or read-only disk. */
+    /**
+     * The server responds on an open connection but rejects clients or writes: too many connections, or a full or
+     * read-only disk.
+     */
     REJECTING,
-    /** The server's process exists and connects may succeed, but nothing is answered. */
+    /** The process exists and may accept connections, but does not respond. */
     HUNG,
-    /** The server's process has ended or is ending: none of its instructions can run any more. */
+    /** The process has exited or is exiting, and cannot execute any more instructions. */
     DEAD
 }

@@ -5,17 +5,17 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The first two numbers of a server's version. Within one release servers have the same rights and copy from each other; an older one can't
- * be the replica of a newer one.
+ * A server's major and minor version. Servers of one release series have the same privileges and can clone from each
+ * other. An older server cannot replicate from a newer one.
  */
 public record ServerVersion(int major, int minor) implements Comparable<ServerVersion> {
-    /** The pattern of a version. MariaDB puts 5.5.5 before its version when it greets a client. */
+    /** MariaDB prefixes its version with 5.5.5 in the handshake. */
     private static final Pattern VERSION = Pattern.compile("^(?:5\\.5\\.5-)?(\\d{1,6})(?:\\.(\\d{1,6}))?.*");
 
     private static final Comparator<ServerVersion> ORDER =
             Comparator.comparingInt(ServerVersion::major).thenComparingInt(ServerVersion::minor);
 
-    /** The release in any version text; 0.0 if the text doesn't begin with a number. */
+    /** Parses a version string; returns 0.0 if it does not begin with a number. */
     public static ServerVersion of(String version) {
         Matcher matcher = VERSION.matcher(version);
         if (!matcher.matches()) {

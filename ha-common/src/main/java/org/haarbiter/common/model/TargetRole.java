@@ -1,21 +1,24 @@
 package org.haarbiter.common.model;
 
-/** The role that the leader wants a member to have. */
+/** A member's desired role, set by the leader. */
 public enum TargetRole {
-    /** Leave the server as it is and report: the group isn't adopted, or the member isn't part of it yet. */
+    /** Only monitor the server: the group is not adopted, or the member is not part of it yet. */
     OBSERVE,
-    /** Take writes while the lease lasts, once the wanted position is reached. */
+    /** Accept writes while the lease is valid, once the target position is reached. */
     PRIMARY,
-    /** Refuse clients' writes and follow the given source. */
+    /** Reject client writes and replicate from the given source. */
     REPLICA,
     /** Stop receiving from, and acknowledging to, any source; report the final position. */
     SEALED,
-    /** Refuse every client's write, now and after a restart, and follow nobody. */
+    /** Reject all client writes, also after a restart, and do not replicate. */
     FENCED,
-    /** Be fenced, and have all data replaced by a copy of the source's, unless it is part of the primary's history already. */
+    /**
+     * Fence the server and replace its data with the source's, unless the data is already contained in the primary's
+     * history.
+     */
     REBUILT,
-    /** Refuse new writes but go on feeding replicas: the first step of a planned switch. */
+    /** Reject new writes but keep serving replicas: the first step of a switchover. */
     DRAINED,
-    /** Be killed, as by a fault: a drill. The lease isn't renewed. */
+    /** Kill the server for a drill. The lease is not renewed. */
     KILLED
 }

@@ -1,11 +1,11 @@
 package org.haarbiter.common.model;
 
 /**
- * The protection that a service manager gives a server whose agent has ended or stands still, as far as the agent has evidence.
+ * How the service manager protects a server whose agent exits or hangs, as far as the agent can verify.
  *
- * @param kind how far the protection reaches
- * @param withinMillis with both watchdog and stop hook: the longest time from the agent's last sign of life until the server is
- *     fenced, in ms; otherwise 0
+ * @param kind the level of protection
+ * @param withinMillis with both watchdog and stop hook, the maximum time from the agent's last keep-alive until the
+ *     server is fenced, in ms; otherwise 0
  */
 public record WatchdogStatus(Kind kind, int withinMillis) {
     /** No protection at all. */
@@ -15,18 +15,24 @@ public record WatchdogStatus(Kind kind, int withinMillis) {
     public enum Kind {
         /** Nothing fences the server. */
         NONE,
-        /** An agent that stands still is killed and started again, but nothing fences its server. */
+        /** A hung agent is killed and restarted, but its server is not fenced. */
         WATCHDOG,
-        /** The server is fenced when its agent has ended, but an agent that stands still isn't noticed. */
+        /** The server is fenced when its agent exits, but a hung agent is not detected. */
         STOP_HOOK,
-        /** Watchdog and stop hook are both there, but the server is fenced only after a lease may have ended. */
+        /** Watchdog and stop hook are both configured, but the lease may expire before the server is fenced. */
         LATE,
-        /** Watchdog and stop hook fence the server before the lease ends, if the masters or peers have answered the agent up to then. */
+        /**
+         * Watchdog and stop hook fence the server before the lease expires, provided that masters or peers renewed it
+         * until the agent failed.
+         */
         IN_TIME,
-        /** Watchdog and stop hook fence the server within the time that an agent keeps back of each lease, whatever has happened before. */
+        /**
+         * Watchdog and stop hook always fence the server within the safety margin that the agent reserves from each
+         * lease.
+         */
         ALWAYS;
 
-        /** True if both cases are covered: an agent that has ended, and an agent that stands still. */
+        /** Whether both an agent exit and an agent hang are covered. */
         public boolean complete() {
             return compareTo(LATE) >= 0;
         }

@@ -1,6 +1,6 @@
 package org.haarbiter.common.model;
 
-/** The longest of the times that were seen lately: within the last half to whole minute. One thread. */
+/** The maximum of the durations recorded in the last 30 to 60 seconds. Not thread-safe. */
 public final class WindowedMax {
     private static final long WINDOW_NANOS = 30_000_000_000L;
 
@@ -9,13 +9,13 @@ public final class WindowedMax {
     private long currentMax;
     private long previousMax;
 
-    /** Adds a measured time, in any unit. */
+    /** Records a duration, in any unit. */
     public void add(long value, long nowNanos) {
         rotate(nowNanos);
         currentMax = Math.max(currentMax, value);
     }
 
-    /** The longest recent time; 0 if there was none lately. */
+    /** The maximum in the window; 0 if the window is empty. */
     public long max(long nowNanos) {
         rotate(nowNanos);
         return Math.max(currentMax, previousMax);

@@ -1,4 +1,4 @@
-/** The words of the design as records: what agents, masters and the CLI mean by the same names. No IO, no clocks. */
+/** The domain model shared by agents, masters and the CLI. No I/O, no clocks. */
 @NullMarked
 package org.haarbiter.common.model;
 

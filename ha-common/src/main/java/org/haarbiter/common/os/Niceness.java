@@ -10,24 +10,24 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Sets which threads go first when processors are busy: setpriority(2), for which Java 17 has no API. Any thread. */
+/** Sets thread scheduling priorities with setpriority(2), for which Java 17 has no API. Thread-safe. */
 public final class Niceness {
     private static final Logger LOG = LoggerFactory.getLogger(Niceness.class);
     private static final int PRIO_PROCESS = 0;
     private static final int ESRCH = 3;
     private static final int MIN_NICE = -20;
 
-    /** The highest niceness there is: all other threads go first. */
+    /** The highest niceness, which is the lowest priority. */
     public static final int MAX_NICE = 19;
 
     /**
-     * The niceness step that gives a thread a third of the others' share of a busy processor. The share must not be smaller: at times
-     * all threads of a JVM wait until a compiler has reached a safe point. With a tenth, agents stood still for longer than a lease
-     * while five masters started beside them (MastersIT).
+     * The niceness step that gives a thread a third of the others' share of a busy CPU. The share must not be smaller,
+     * because all JVM threads sometimes wait for a compiler thread to reach a safepoint. With a tenth, agents stalled
+     * for longer than a lease while five masters started on the same host (MastersIT).
      */
     private static final int NICE_STEP = 5;
 
-    /** The names of the JVM's compiler threads; the kernel keeps 15 letters of a name. */
+    /** The names of the JVM's compiler threads, truncated by the kernel to 15 characters. */
     private static final Set<String> COMPILER_THREADS = Set.of("C1 CompilerThre", "C2 CompilerThre");
 
     private static final class LibC {
@@ -45,11 +45,11 @@ public final class Niceness {
     private Niceness() {}
 
     /**
-     * Sets the niceness of all present threads of a process; threads that they start later inherit it. A thread that has ended meanwhile
-     * is no failure.
+     * Sets the niceness of all current threads of a process; threads that they start later inherit it. Threads that
+     * exit meanwhile are ignored.
      *
-     * @param niceness -20 to {@link #MAX_NICE}; below the threads' present value only if this user may (CAP_SYS_NICE)
-     * @throws IOException where it isn't permitted
+     * @param niceness -20 to {@link #MAX_NICE}; lowering it requires CAP_SYS_NICE
+     * @throws IOException if the change is not permitted
      */
     public static void setProcess(long pid, int niceness) throws IOException {
         for (String thread : threads(pid)) {
@@ -58,9 +58,9 @@ public final class Niceness {
     }
 
     /**
-     * The niceness of one thread.
+     * Returns the niceness of one thread.
      *
-     * @param thread the kernel's number for the thread: a process's first thread has its pid; 0 for the calling thread
+     * @param thread the kernel thread ID, which is the pid for a process's first thread; 0 for the calling thread
      * @throws IOException if there is no such thread
      */
     public static int ofThread(int thread) throws IOException {
@@ -71,7 +71,7 @@ public final class Niceness {
         }
     }
 
-    /** The niceness that gives three times the caller's share of a busy processor, or else the lowest niceness there is. */
+    /** The niceness that gives three times the caller's share of a busy CPU, limited to the minimum niceness. */
     public static int aheadOfCaller() throws IOException {
         return Math.max(ofThread(0) - NICE_STEP, MIN_NICE);
     }
@@ -94,9 +94,9 @@ public final class Niceness {
     }
 
     /**
-     * Lowers the priority of this JVM's compilers below its other threads. A switch runs much code that hasn't run for days. Compiling
-     * it comes too late for this switch, but takes the processor from it. On two cores a Redis failover took 32 ms without this call,
-     * and 30 ms with it. Call it once the process has started, since the start needs the compilers.
+     * Lowers the priority of this JVM's JIT compiler threads. A switch runs much cold code, whose compilation comes too
+     * late to help but competes for CPU. On two cores a Redis failover took 32 ms without this call and 30 ms with it.
+     * Call after startup, which needs the compilers.
      */
     public static void deprioritizeCompilerThreads() {
         try {
@@ -117,7 +117,7 @@ public final class Niceness {
         try {
             return Files.readString(file).strip();
         } catch (IOException e) {
-            // It may end before the file is opened, or between that and reading.
+            // The thread may exit before the file is opened or read.
             if (Files.exists(file)) {
                 throw e;
             }

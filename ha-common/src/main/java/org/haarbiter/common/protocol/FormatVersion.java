@@ -1,10 +1,11 @@
 package org.haarbiter.common.protocol;
 
 /**
- * The one version of the Raft log, the snapshots, and the protocols between masters and agents. A process reads only its own version.
+ * The single version of the Raft log, the snapshots, and the protocols between masters and agents. A process reads only
+ * its own version.
  *
- * <p>The places that carry the number must stay readable in every version: the first line of the data directory's identity file, the head
- * of a snapshot, the greetings of the Raft and copy ports, and a link's ping and pong.
+ * <p>The places that carry the number must stay readable in every version: the first line of the data directory's
+ * identity file, the snapshot header, the handshakes of the Raft and backup ports, and a link's ping and pong.
  */
 public final class FormatVersion {
     /** The version of this build. Increase it when a change makes any of the formats of the last release unreadable, in either direction. */
@@ -34,7 +35,7 @@ public final class FormatVersion {
                 + "; run the release that wrote it, or remove this master from the cluster and add it again with an empty data directory";
     }
 
-    /** The fact alone, without a remedy or a full stop. */
+    /** The mismatch message without a remedy or a final period. */
     public static String mismatch(String subject, int found) {
         return subject + (found == NONE ? " has no format version" : " has format version " + found)
                 + ", but this process requires format version " + CURRENT;

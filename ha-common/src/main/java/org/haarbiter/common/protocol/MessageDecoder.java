@@ -38,9 +38,9 @@ import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Translates wire messages to words. All network input is checked here and nowhere later. A word that was read is complete and in
- * range. Its positions are written in one form, without what an agent puts around them. Each connection has its own reader, since a
- * reader remembers the position that it read last. For one thread.
+ * Converts wire messages to model objects. All network input is validated here and nowhere later, so a decoded object
+ * is complete and in range, and its positions are in canonical form. Each connection has its own decoder, which caches
+ * the last position. Not thread-safe.
  */
 public final class MessageDecoder {
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9._:%-]{0," + WireLimits.MAX_NAME + "}");
@@ -55,9 +55,9 @@ public final class MessageDecoder {
     private @Nullable Heartbeat base;
 
     /**
-     * Reads a heartbeat.
+     * Decodes a full heartbeat.
      *
-     * @throws WireException naming the first field that isn't as it must be
+     * @throws WireException for the first invalid field
      */
     public Heartbeat heartbeat(HeartbeatMessage message) throws WireException {
         if (!message.hasReport()) {
@@ -74,10 +74,10 @@ public final class MessageDecoder {
     }
 
     /**
-     * Reads a brief heartbeat. All but its figures are the very objects of its basis.
+     * Decodes a delta heartbeat. The result shares all objects except the progress values with its base.
      *
-     * @return null if its basis isn't the whole heartbeat that was read last
-     * @throws WireException naming the field that is out of range
+     * @return null if its base is not the last full heartbeat decoded
+     * @throws WireException if a field is out of range
      */
     public @Nullable Heartbeat heartbeat(DeltaHeartbeatMessage message) throws WireException {
         Heartbeat full = base;
@@ -105,15 +105,15 @@ public final class MessageDecoder {
                                         "delta_heartbeat.last_request_millis", message.getLastRequestMillis())));
     }
 
-    /** How many ranges the positions of the last heartbeat had. */
+    /** The number of ranges in the positions of the last heartbeat. */
     public int ranges() {
         return ranges;
     }
 
     /**
-     * Reads an answer.
+     * Decodes a full response.
      *
-     * @throws WireException naming the first field that isn't as it must be
+     * @throws WireException for the first invalid field
      */
     public static HeartbeatResponse response(HeartbeatResponseMessage message) throws WireException {
         if (!message.hasGoal()) {
@@ -124,10 +124,10 @@ public final class MessageDecoder {
     }
 
     /**
-     * Reads a brief answer.
+     * Decodes a delta response.
      *
-     * @param base the whole answer before it; null if there was none, or a frame was dropped since
-     * @throws WireException without a basis, or naming the field that is out of range
+     * @param base the preceding full response; null if there was none, or a frame was dropped since
+     * @throws WireException if there is no base or a field is out of range
      */
     public static HeartbeatResponse response(DeltaResponseMessage message, @Nullable HeartbeatResponse base)
             throws WireException {
@@ -195,9 +195,9 @@ public final class MessageDecoder {
     }
 
     /**
-     * Reads problems, which have no subject and no command. A newer agent may send a code or a severity
-     * that this version lacks. Rejecting its heartbeat would make a healthy member
-     * unreachable, so such a code becomes {@link ProblemCode#UNKNOWN_PROBLEM}, and such a severity a warning.
+     * Decodes problems, which have no subject or command. A newer agent may send an unknown code or severity. Rejecting
+     * its heartbeat would make a healthy member unreachable, so an unknown code becomes
+     * {@link ProblemCode#UNKNOWN_PROBLEM} and an unknown severity becomes a warning.
      */
     public static List<Problem> problems(String field, List<ProblemMessage> messages) throws WireException {
         if (messages.size() > WireLimits.MAX_LIST_SIZE) {
@@ -324,9 +324,9 @@ public final class MessageDecoder {
     }
 
     /**
-     * Reads a peer's request for a lease.
+     * Decodes a peer lease request.
      *
-     * @throws WireException naming the first field that isn't as it must be
+     * @throws WireException for the first invalid field
      */
     public static PeerLeaseRequest request(PeerLeaseRequestMessage message) throws WireException {
         long lease = nonNegative("peer_lease_request.lease_millis", message.getLeaseMillis());
@@ -344,9 +344,9 @@ public final class MessageDecoder {
     }
 
     /**
-     * Reads the answer to a peer's request for a lease.
+     * Decodes a peer lease response.
      *
-     * @throws WireException naming the first field that isn't as it must be
+     * @throws WireException for the first invalid field
      */
     public static PeerLeaseResponse response(PeerLeaseResponseMessage message) throws WireException {
         return new PeerLeaseResponse(
@@ -411,7 +411,7 @@ public final class MessageDecoder {
             throw new WireException(field, count + " ranges", "at most " + WireLimits.MAX_RANGES);
         }
         ranges += count;
-        // Mostly the same as the field before, or as in the heartbeat before: parsing a long set is what costs.
+        // Parsing a large set is expensive, and the text usually equals that of the previous field or heartbeat.
         if (kind != lastKind || !text.equals(lastText)) {
             try {
                 lastPosition = kind.parse(text).toString();
@@ -424,7 +424,7 @@ public final class MessageDecoder {
         return lastPosition;
     }
 
-    /** Counts the colons and commas in a position. In every notation one of them comes before each range or part. */
+    /** Counts the colons and commas in a position. In every format, one of them precedes each range or part. */
     private static int ranges(String text) {
         int count = 0;
         for (int i = 0; i < text.length(); i++) {
@@ -525,12 +525,12 @@ public final class MessageDecoder {
         return text;
     }
 
-    /** Checks a text's length. A text for people is also made safe for their terminals. */
+    /** Checks a string's length, and sanitizes human-readable text. */
     private static String bounded(String field, String text, int maxLength) throws WireException {
         if (text.length() > maxLength) {
             throw new WireException(field, text.length() + " characters", "at most " + maxLength);
         }
-        // Servers write positions in several lines.
+        // Positions from servers may contain line breaks.
         return maxLength == WireLimits.MAX_POSITION ? text : TextSanitizer.sanitize(text);
     }
 

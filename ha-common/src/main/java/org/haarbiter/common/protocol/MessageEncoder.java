@@ -27,9 +27,9 @@ import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Translates words to wire messages. Sentences for people are cut to {@link WireLimits}, since a long error text must not keep a
- * sighting from being heard. Anything else that is too long is refused by the {@link MessageDecoder} at the other end.
- * Stateless; for any thread.
+ * Converts model objects to wire messages. Human-readable text is truncated to {@link WireLimits}, so that a long error
+ * message cannot get a report rejected. Any other oversized value is rejected by the receiver's {@link MessageDecoder}.
+ * Stateless and thread-safe.
  */
 public final class MessageEncoder {
     private static final LinkFrame PING =
@@ -39,17 +39,17 @@ public final class MessageEncoder {
 
     private MessageEncoder() {}
 
-    /** The question whether the other end is there. */
+    /** A liveness check. */
     public static LinkFrame ping() {
         return PING;
     }
 
-    /** The answer to a ping. */
+    /** The response to a ping. */
     public static LinkFrame pong() {
         return PONG;
     }
 
-    /** The heartbeat's frame. */
+    /** Encodes a full heartbeat. */
     public static LinkFrame frame(Heartbeat heartbeat) {
         return newFrame()
                 .setHeartbeat(HeartbeatMessage.newBuilder()
@@ -61,10 +61,10 @@ public final class MessageEncoder {
     }
 
     /**
-     * The brief frame of a heartbeat, which holds only its figures.
+     * Encodes a delta heartbeat, which contains only the progress values.
      *
-     * @param base the heartbeat that was last sent whole on this connection
-     * @return null if the heartbeat says anything else than its basis, and must be sent whole
+     * @param base the last full heartbeat sent on this connection
+     * @return null if the heartbeat differs from its base in other fields and must be sent in full
      */
     public static @Nullable LinkFrame delta(Heartbeat heartbeat, Heartbeat base) {
         MemberReport report = heartbeat.report();
@@ -87,10 +87,10 @@ public final class MessageEncoder {
     }
 
     /**
-     * The brief frame of an answer.
+     * Encodes a delta response.
      *
-     * @param base the answer that was last sent whole on this connection
-     * @return null if the answer says anything else than its basis, and must be sent whole
+     * @param base the last full response sent on this connection
+     * @return null if the response differs from its base in other fields and must be sent in full
      */
     public static @Nullable LinkFrame delta(HeartbeatResponse response, HeartbeatResponse base) {
         return response.session() == base.session() && response.goal().equalsIgnoringPosition(base.goal())
@@ -102,12 +102,12 @@ public final class MessageEncoder {
                 : null;
     }
 
-    /** The answer to a brief heartbeat whose basis wasn't read. */
+    /** The response to a delta heartbeat whose base was not received. */
     public static LinkFrame baseMissing() {
         return BASE_MISSING;
     }
 
-    /** The answer's frame. */
+    /** Encodes a full response. */
     public static LinkFrame frame(HeartbeatResponse response) {
         return newFrame()
                 .setResponse(HeartbeatResponseMessage.newBuilder()
@@ -117,7 +117,7 @@ public final class MessageEncoder {
                 .build();
     }
 
-    /** The request's frame. */
+    /** Encodes a peer lease request. */
     public static LinkFrame frame(PeerLeaseRequest request) {
         return newFrame()
                 .setPeerLeaseRequest(PeerLeaseRequestMessage.newBuilder()
@@ -131,7 +131,7 @@ public final class MessageEncoder {
                 .build();
     }
 
-    /** The frame of the answer to a peer's request. */
+    /** Encodes a peer lease response. */
     public static LinkFrame frame(PeerLeaseResponse response) {
         return newFrame()
                 .setPeerLeaseResponse(PeerLeaseResponseMessage.newBuilder()
@@ -264,7 +264,7 @@ public final class MessageEncoder {
         return message.build();
     }
 
-    /** The clients choose these texts, so they are cut to what the reader accepts. */
+    /** Clients control these strings, so they are truncated to what the decoder accepts. */
     private static ReplicaConnectionsMessage encode(ReplicaConnections replicas) {
         ReplicaConnectionsMessage.Builder message =
                 ReplicaConnectionsMessage.newBuilder().setSyncReplicas(replicas.syncReplicas());

@@ -1,4 +1,4 @@
-/** The words of the link as bytes: generated messages, and their translation from and to the words. No IO. */
+/** The link protocol: generated messages and their conversion to and from the model. No I/O. */
 @NullMarked
 package org.haarbiter.common.protocol;
 

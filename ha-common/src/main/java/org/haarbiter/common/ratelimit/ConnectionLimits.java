@@ -16,24 +16,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Counts one port's refusals by reason, and the open connections of each address. Refusals are logged once a minute for each
- * address. Bounded. For any thread.
+ * Counts one listener's rejections by reason, and its open connections per address. Rejections are logged once a minute
+ * per address. Memory use is bounded. Thread-safe.
  */
 public final class ConnectionLimits {
     private static final Logger LOG = LoggerFactory.getLogger(ConnectionLimits.class);
 
-    /** Why something was refused. */
+    /** The reason for a rejection. */
     public enum Reason {
-        /** Too many connections are open, in all or of this address. */
+        /** Too many connections are open, in total or from this address. */
         CONNECTIONS,
-        /** Too much was asked for in a short time. */
+        /** The rate limit was exceeded. */
         RATE,
-        /** The port doesn't take the data that was sent: too long, malformed, no TLS, a wrong or missing certificate. */
+        /** The input is invalid: too long, malformed, not TLS, or with a wrong or missing certificate. */
         PROTOCOL,
-        /** The caller is unknown, or isn't allowed to make this request. */
+        /** The caller is unauthenticated, or not authorized for this request. */
         ACCESS;
 
-        /** The reason's word in metrics. */
+        /** The metric label value. */
         public String label() {
             return name().toLowerCase(Locale.ROOT);
         }
@@ -48,11 +48,11 @@ public final class ConnectionLimits {
     private final AtomicInteger total = new AtomicInteger();
 
     /**
-     * Begins with no open connection.
+     * Creates limits with no open connections.
      *
-     * @param port the port's name in the log and in metrics
-     * @param maxConnections the most connections in all
-     * @param maxPerAddress the most connections of one address
+     * @param port the listener's name in logs and metrics
+     * @param maxConnections the maximum number of connections in total
+     * @param maxPerAddress the maximum number of connections from one address
      */
     public ConnectionLimits(String port, int maxConnections, int maxPerAddress) {
         this.port = port;
@@ -63,7 +63,7 @@ public final class ConnectionLimits {
         }
     }
 
-    /** The port's name. */
+    /** The listener's name. */
     public String port() {
         return port;
     }
@@ -73,7 +73,10 @@ public final class ConnectionLimits {
         return maxConnections;
     }
 
-    /** Lowers the maximum number of connections, and lets one address have half of them at most. Open connections stay. */
+    /**
+     * Lowers the maximum number of connections, and limits one address to half of them. Open connections are not
+     * closed.
+     */
     public synchronized void restrictTo(int connections) {
         if (connections < maxConnections) {
             maxConnections = connections;
@@ -81,7 +84,10 @@ public final class ConnectionLimits {
         }
     }
 
-    /** Counts a new connection; false if it exceeds a limit. Then the refusal is noted, and {@link #release} mustn't follow. */
+    /**
+     * Counts a new connection. If it exceeds a limit, records the rejection and returns false; do not call
+     * {@link #release} then.
+     */
     public boolean tryAcquire(String address, long nowNanos) {
         int addressCount = openByAddress.merge(address, 1, Integer::sum);
         int totalCount = total.incrementAndGet();
@@ -99,29 +105,32 @@ public final class ConnectionLimits {
         return false;
     }
 
-    /** Notes the end of a connection that {@link #tryAcquire} let in. */
+    /** Releases a connection admitted by {@link #tryAcquire}. */
     public void release(String address) {
         total.decrementAndGet();
         openByAddress.computeIfPresent(address, (key, count) -> count == 1 ? null : count - 1);
     }
 
-    /** How many connections are open. */
+    /** The number of open connections. */
     public int connections() {
         return total.get();
     }
 
-    /** Counts a refusal, and logs it unless that address was logged for the same reason within the last minute. */
+    /** Counts a rejection, and logs it unless that address was logged for the same reason within the last minute. */
     public void recordRejection(Reason reason, String address, String message, long nowNanos) {
         recordRejection(reason, address, CertificateNames.NONE, message, nowNanos);
     }
 
-    /** Counts and logs the refusal of a peer with a proven identity. Refusals of others at the same address must not hide it in the log. */
+    /**
+     * Counts and logs the rejection of an authenticated peer. Throttled per identity, so that others at the same
+     * address cannot suppress it.
+     */
     public void recordRejection(Reason reason, String address, CertificateNames peer, String message, long nowNanos) {
         Objects.requireNonNull(rejected.get(reason)).increment();
         if (logThrottle
                 .tryAcquire(address + " " + reason.label() + " " + peer, nowNanos)
                 .isPresent()) {
-            // What was asked for may stand in it.
+            // The message may contain client input.
             LOG.warn(
                     "{}: refused to {}: {}",
                     port,
@@ -130,7 +139,7 @@ public final class ConnectionLimits {
         }
     }
 
-    /** How often something was refused since the start, by reason. */
+    /** The number of rejections since startup, by reason. */
     public SortedMap<String, Long> rejections() {
         TreeMap<String, Long> counts = new TreeMap<>();
         rejected.forEach((reason, count) -> counts.put(reason.label(), count.sum()));

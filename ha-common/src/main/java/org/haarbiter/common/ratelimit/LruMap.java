@@ -17,7 +17,7 @@ public final class LruMap<K, V> {
         this.maxSize = maxSize;
     }
 
-    /** The sender's value; a first one if the sender is new, or was forgotten. */
+    /** Returns the key's value, creating it if the key is new or was evicted. */
     public synchronized V getOrCreate(K key, Supplier<V> factory) {
         V value = values.computeIfAbsent(key, ignored -> factory.get());
         if (values.size() > maxSize) {

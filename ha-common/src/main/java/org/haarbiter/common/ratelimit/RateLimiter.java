@@ -1,18 +1,19 @@
 package org.haarbiter.common.ratelimit;
 
 /**
- * Limits the requests of each address, or of each certificate's owner: a burst, and a rate per second from then on. Remembers a
- * bounded number of senders, and first forgets the sender that was quiet longest. For any thread.
+ * Limits the requests per address or certificate identity to a burst and a sustained rate per second. Tracks a bounded
+ * number of senders and evicts the least recently active. Thread-safe.
  *
- * <p>Bucket4j and Caffeine are not used, because every agent runs this code beside a database and may use 80 MB in total. With the
- * agent's JVM flags on JDK 17, a test program with Bucket4j 8.14 buckets in a Caffeine 3.2 cache loaded 140 more classes than with
- * this class. It needed 2.6 MB more resident memory with a CDS archive (10 GB for 4,000 agents), and 4.2 MB more without one.
+ * <p>Bucket4j and Caffeine are not used, because every agent runs this code beside a database and may use 80 MB in
+ * total. With the agent's JVM flags on JDK 17, a test program with Bucket4j 8.14 buckets in a Caffeine 3.2 cache loaded
+ * 140 more classes than with this class. It needed 2.6 MB more resident memory with a CDS archive (10 GB for 4,000
+ * agents), and 4.2 MB more without one.
  */
 public final class RateLimiter {
     private static final int MAX_SENDERS = 10_000;
     private static final double NANOS_PER_SECOND = 1e9;
 
-    /** The allowance of one sender. For any thread. */
+    /** The token bucket of one sender. Thread-safe. */
     public static final class TokenBucket {
         private final int burst;
         private final int perSecond;
@@ -26,7 +27,7 @@ public final class RateLimiter {
             this.refilledNanos = nowNanos;
         }
 
-        /** True if the request may be served. A heavy one may overdraw the allowance, which later ones then wait for. */
+        /** Whether the request is admitted. A heavy request may overdraw the bucket, which delays later ones. */
         public synchronized boolean tryAcquire(int weight, long nowNanos) {
             long elapsed = Math.max(0, nowNanos - refilledNanos);
             tokens = Math.min(burst, tokens + elapsed / NANOS_PER_SECOND * perSecond);
@@ -43,13 +44,13 @@ public final class RateLimiter {
     private final int perSecond;
     private final LruMap<String, TokenBucket> buckets = new LruMap<>(MAX_SENDERS);
 
-    /** Creates a limit; {@code burst} and {@code perSecond} are 1 or more. */
+    /** Creates a limiter; {@code burst} and {@code perSecond} are 1 or more. */
     public RateLimiter(int burst, int perSecond) {
         this.burst = burst;
         this.perSecond = perSecond;
     }
 
-    /** Counts one more request of this address; false if it exceeds the limit. {@code nowNanos} is monotonic. */
+    /** Counts a request from this address; returns false if it exceeds the limit. {@code nowNanos} is monotonic. */
     public boolean tryAcquire(String address, long nowNanos) {
         return buckets.getOrCreate(address, () -> new TokenBucket(burst, perSecond, nowNanos))
                 .tryAcquire(1, nowNanos);

@@ -6,14 +6,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Supplier;
 
-/** Gives Prometheus the refusals of a process's ports; a master's DNS server has metrics of its own. Any thread. */
+/**
+ * Exports the rejections of a process's listeners to Prometheus. The embedded DNS server has its own metrics.
+ * Thread-safe.
+ */
 public final class RejectionMetrics extends Collector {
     private final Supplier<List<ConnectionLimits>> ports;
 
     /**
-     * Creates a collector for these ports.
+     * Creates a collector for these listeners.
      *
-     * @param ports asked anew at each collection
+     * @param ports called at each collection
      */
     public RejectionMetrics(Supplier<List<ConnectionLimits>> ports) {
         this.ports = ports;

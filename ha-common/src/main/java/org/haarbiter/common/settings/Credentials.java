@@ -5,7 +5,7 @@ import java.util.regex.Pattern;
 import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
 
 /**
- * A user of the database server. Printed without the password.
+ * Database credentials. {@code toString} omits the password.
  *
  * @param user not empty
  * @param password not empty
@@ -16,9 +16,9 @@ public record Credentials(String user, String password) {
             Pattern.compile("^\\s*(?:user|password):\\s+(?:[^'\"#\\s].*\\s)?#\\S");
 
     /**
-     * Reads {@code user: NAME} and {@code password: TEXT} from a YAML file of their own.
+     * Reads {@code user: NAME} and {@code password: TEXT} from a dedicated YAML file.
      *
-     * @throws SettingsException where the file can't be read, somebody but its owner may read it, or a line is wrong
+     * @throws SettingsException if the file is unreadable, accessible to anyone but its owner, or invalid
      */
     public static Credentials read(Path file) {
         OwnerOnlyFile.check(file);
@@ -48,7 +48,7 @@ public record Credentials(String user, String password) {
         return reader.read(root -> new Credentials(root.string("user"), root.secret("password")));
     }
 
-    /** Reads the file that a setting names. A file that can't be used is a mistake of that setting. */
+    /** Reads the file that a setting refers to. An unusable file is reported as an error of that setting. */
     public static Credentials read(SettingsSection section, String key, Path file) {
         try {
             return read(file);

@@ -3,24 +3,24 @@ package org.haarbiter.common.settings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Answers in place of a settings file, and so learns every key that the code asks for. The reference of settings is printed from
- * that. Keys are whole paths.
+ * Stands in for a settings file and records every key that the code reads, to generate the settings reference. Keys are
+ * full paths.
  */
 interface KeyRecorder {
-    /** Stands for each key that people choose, such as a master's name. */
+    /** The placeholder for a user-defined key, such as a master's name. */
     String ANY_NAME = "NAME";
 
-    /** Notes that a section is read. */
+    /** Records that a section is read. */
     void section(String key);
 
-    /** True if this optional key or section is there. */
+    /** Whether this optional key or section is present. */
     boolean has(String key);
 
     /**
-     * The key's value; null if the key isn't there.
+     * Returns the key's value; null if it is absent.
      *
-     * @param expected what the value must be, in the words of a mistake's message
-     * @param fallback the value that counts if the key isn't there; null if the key is required
+     * @param expected the constraint, as worded in error messages
+     * @param fallback the default value; null if the key is required
      */
     @Nullable
     String value(String key, String expected, @Nullable Object fallback);

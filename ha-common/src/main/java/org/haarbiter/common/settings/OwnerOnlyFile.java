@@ -11,7 +11,7 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reads files that hold secrets, and only if nobody but the owner can read them. */
+/** Reads files that contain secrets, provided that only their owner can read them. */
 public final class OwnerOnlyFile {
     private static final Logger LOG = LoggerFactory.getLogger(OwnerOnlyFile.class);
     private static final Set<PosixFilePermission> OWNER_PERMISSIONS =
@@ -36,9 +36,9 @@ public final class OwnerOnlyFile {
     }
 
     /**
-     * Reads the file in UTF-8. Of a symbolic link, the target's permissions count.
+     * Reads the file in UTF-8. For a symbolic link, the target's permissions apply.
      *
-     * @throws SettingsException where the file is missing, can't be read, or somebody but its owner may read it
+     * @throws SettingsException if the file is missing, unreadable, or accessible to anyone but its owner
      */
     public static String read(Path file) {
         check(file);

@@ -21,12 +21,12 @@ import org.snakeyaml.engine.v2.nodes.Node;
 import org.snakeyaml.engine.v2.nodes.Tag;
 
 /**
- * One settings file. {@link #read} hands its root {@link SettingsSection} to a function that builds the settings record, and
- * then reports all mistakes of the file at once. For one thread.
+ * Reads one settings file. {@link #read} passes the root {@link SettingsSection} to a function that builds the settings
+ * record, and then reports all errors at once. Not thread-safe.
  *
  * <pre>{@code
  * AgentSettings settings = SettingsReader.file(path).read(root -> new AgentSettings(
- *         root.name("group"), root.endpoint("server"), Timing.read(root.section("timing"))));
+ *         root.name("group"), root.hostPort("server"), Timing.read(root.section("timing"))));
  * }</pre>
  */
 public final class SettingsReader {
@@ -49,23 +49,23 @@ public final class SettingsReader {
     /**
      * Reads a file in UTF-8.
      *
-     * @throws SettingsException where the file can't be read or isn't one YAML mapping
+     * @throws SettingsException if the file is unreadable or is not a single YAML mapping
      */
     public static SettingsReader file(Path file) {
         return new SettingsReader(file.toString(), file.toAbsolutePath().getParent(), readContent(file), null);
     }
 
     /**
-     * Reads a text.
+     * Reads settings from a string.
      *
-     * @param label stands in messages where a file's name would
-     * @throws SettingsException where the text isn't one YAML mapping
+     * @param label replaces the file name in messages
+     * @throws SettingsException if the string is not a single YAML mapping
      */
     public static SettingsReader text(String label, String yaml) {
         return new SettingsReader(label, null, yaml, null);
     }
 
-    /** A reader without a file: the respondent supplies the values. */
+    /** Creates a reader whose values come from the recorder instead of a file. */
     static SettingsReader of(KeyRecorder recorder) {
         return new SettingsReader("", null, "", recorder);
     }
@@ -92,7 +92,7 @@ public final class SettingsReader {
         try {
             node = new Compose(LoadSettings.builder().setLabel(label).build()).composeString(yaml);
         } catch (MarkedYamlEngineException e) {
-            // Only the problem and its line: the library's own message quotes the text around it, perhaps a password.
+            // Omit the library's message, which quotes the surrounding text and could reveal a password.
             int line = e.getProblemMark().map(mark -> mark.getLine() + 1).orElse(1);
             throw new SettingsException(label + ":" + line + ": " + e.getProblem() + " (must be valid YAML)", e);
         } catch (YamlEngineException e) {
@@ -109,18 +109,18 @@ public final class SettingsReader {
     }
 
     /**
-     * Builds the settings and checks that no mistake was made.
+     * Builds and validates the settings.
      *
-     * @param builder asks for every key there may be; where a value is wrong or missing it is given some legal value, so
-     *     that it can go on to the next
-     * @throws SettingsException with every mistake, unknown and repeated keys among them
+     * @param builder reads every supported key; it gets a legal placeholder for an invalid or missing value, so that it
+     *     can continue
+     * @throws SettingsException with all errors, including unknown and duplicate keys
      */
     public <T> T read(Function<SettingsSection, T> builder) {
         T settings;
         try {
             settings = builder.apply(root);
         } catch (RuntimeException e) {
-            // A stand-in for a wrong value may not please the record's constructor: the mistakes say more.
+            // The record's constructor may reject a placeholder; the collected errors are more informative.
             if (errors.isEmpty()) {
                 throw e;
             }
@@ -130,12 +130,12 @@ public final class SettingsReader {
         return settings;
     }
 
-    /** The root section of the file, for callers that don't build with {@link #read}; {@link #finish} must follow. */
+    /** The root section, for callers that do not use {@link #read}. They must call {@link #finish}. */
     public SettingsSection root() {
         return root;
     }
 
-    /** Throws a {@link SettingsException} with all mistakes, where there are any. */
+    /** Throws a {@link SettingsException} with all errors, if there are any. */
     public void finish() {
         List.copyOf(sections).forEach(SettingsSection::reportUnknownKeys);
         if (!errors.isEmpty()) {
@@ -164,7 +164,7 @@ public final class SettingsReader {
         return errors.stream().anyMatch(error -> error.key().equals(key));
     }
 
-    /** Resolves a path. A relative path counts from the directory of the settings file, so that moving the process changes nothing. */
+    /** Resolves a path against the directory of the settings file, so that the working directory does not matter. */
     Path resolve(String path) {
         return directory == null ? Path.of(path) : directory.resolve(path).normalize();
     }

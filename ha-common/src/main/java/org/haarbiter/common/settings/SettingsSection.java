@@ -26,9 +26,9 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
 import org.snakeyaml.engine.v2.nodes.Tag;
 
 /**
- * One mapping of a settings file. A key that is asked for is known; any other is reported. A value that is wrong or
- * missing is noted, and some legal value is given in its stead; {@link SettingsReader#finish} then throws. Where a
- * method takes a fallback, it stands for an absent key and isn't checked. For one thread.
+ * One mapping of a settings file. Keys that are never read are reported as unknown. An invalid or missing value is
+ * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#finish} then throws. A fallback is
+ * the default for an absent key and is not validated. Not thread-safe.
  */
 public final class SettingsSection {
     private static final Pattern ANY_TEXT = Pattern.compile("(?s).+");
@@ -66,40 +66,40 @@ public final class SettingsSection {
         }
     }
 
-    /** True where this section stands in the file, even if empty of known keys. */
+    /** Whether this section is present in the file, even without known keys. */
     public boolean isPresent() {
         KeyRecorder recorder = reader.recorder();
         return recorder == null ? present : recorder.has(prefix.substring(0, Math.max(0, prefix.length() - 1)));
     }
 
-    /** True where the key stands in the file. It counts as known from now on. */
+    /** Whether the key is present in the file. Marks the key as known. */
     public boolean has(String key) {
         knownKeys.add(key);
         KeyRecorder recorder = reader.recorder();
         return recorder == null ? entries.containsKey(key) : recorder.has(prefix + key);
     }
 
-    /** A required text, which must not be empty. */
+    /** A required, non-empty string. */
     public String string(String key) {
         return string(key, ANY_TEXT, "a text");
     }
 
-    /** A text that must be given and match as a whole. */
+    /** A required string that must match the pattern entirely. */
     public String string(String key, Pattern pattern, String expected) {
         return required(key, "?", expected, matching(pattern));
     }
 
-    /** An optional text, which must not be empty if it is given. */
+    /** An optional string, which must not be empty if present. */
     public String string(String key, String fallback) {
         return string(key, fallback, ANY_TEXT, "a text");
     }
 
-    /** A text that may be left out, and must match as a whole where it is given. */
+    /** An optional string, which must match the pattern entirely if present. */
     public String string(String key, String fallback, Pattern pattern, String expected) {
         return optional(key, fallback, expected, matching(pattern));
     }
 
-    /** A group's, member's or site's name; see {@link #NAME}. */
+    /** A required group, member or site name; see {@link NameSyntax#NAME}. */
     public String name(String key) {
         return string(key, NameSyntax.NAME, NameSyntax.NAME_EXPECTED);
     }
@@ -111,12 +111,12 @@ public final class SettingsSection {
         return name;
     }
 
-    /** A name that may be left out. */
+    /** An optional name. */
     public String name(String key, String fallback) {
         return string(key, fallback, NameSyntax.NAME, NameSyntax.NAME_EXPECTED);
     }
 
-    /** A text that must be given and that no message quotes. */
+    /** A required string that is never quoted in messages. */
     public String secret(String key) {
         Node node = find(key, "a text", null);
         if (node instanceof ScalarNode scalar && !scalar.getValue().isEmpty()) {
@@ -126,22 +126,22 @@ public final class SettingsSection {
         return "?";
     }
 
-    /** A whole number that must be given, {@code min} to {@code max}. */
+    /** A required integer from {@code min} to {@code max}. */
     public int intAt(String key, int min, int max) {
         return (int) longAt(key, min, max);
     }
 
-    /** A whole number, {@code min} to {@code max}. */
+    /** An optional integer from {@code min} to {@code max}. */
     public int intAt(String key, int fallback, int min, int max) {
         return (int) longAt(key, fallback, min, max);
     }
 
-    /** A whole number that must be given, {@code min} to {@code max}. */
+    /** A required integer from {@code min} to {@code max}. */
     public long longAt(String key, long min, long max) {
         return required(key, min, range(min, max), number(min, max));
     }
 
-    /** A whole number, {@code min} to {@code max}. */
+    /** An optional integer from {@code min} to {@code max}. */
     public long longAt(String key, long fallback, long min, long max) {
         return optional(key, fallback, range(min, max), number(min, max));
     }
@@ -155,49 +155,49 @@ public final class SettingsSection {
         });
     }
 
-    /** A constant that must be given, written in kebab-case. */
+    /** A required enum constant in kebab-case. */
     public <E extends Enum<E>> E oneOf(String key, Class<E> type) {
         E[] constants = type.getEnumConstants();
         return required(key, constants[0], "one of " + joinNames(constants), constant(constants));
     }
 
-    /** A constant, written in kebab-case. */
+    /** An optional enum constant in kebab-case. */
     public <E extends Enum<E>> E oneOf(String key, E fallback) {
         E[] constants = fallback.getDeclaringClass().getEnumConstants();
         return optional(key, fallback, "one of " + joinNames(constants), constant(constants));
     }
 
-    /** {@code HOST:PORT} that must be given. */
+    /** A required {@code HOST:PORT}. */
     public HostPort hostPort(String key) {
         return required(key, new HostPort("unknown", 1), HOST_PORT_EXPECTED, SettingsSection::toHostPort);
     }
 
-    /** {@code HOST:PORT}. */
+    /** An optional {@code HOST:PORT}. */
     public HostPort hostPort(String key, HostPort fallback) {
         return optional(key, fallback, HOST_PORT_EXPECTED, SettingsSection::toHostPort);
     }
 
-    /** A list of {@code HOST:PORT} without repetition, {@code min} to {@code max} long; empty where absent and min is 0. */
+    /** A list of {@code min} to {@code max} distinct {@code HOST:PORT} values; empty if absent and min is 0. */
     public List<HostPort> hostPorts(String key, int min, int max) {
         return list(key, min, max, HOST_PORT_EXPECTED, SettingsSection::toHostPort);
     }
 
-    /** A list of texts without repetition, {@code min} to {@code max} long; empty where absent and min is 0. */
+    /** A list of {@code min} to {@code max} distinct strings; empty if absent and min is 0. */
     public List<String> strings(String key, int min, int max, Pattern pattern, String expected) {
         return list(key, min, max, expected, matching(pattern));
     }
 
-    /** A path that must be given; a relative one counts from the directory of the settings file. */
+    /** A required path, resolved against the directory of the settings file. */
     public Path path(String key) {
         return required(key, Path.of("?"), "a path of a file", this::toPath);
     }
 
-    /** A path; a relative one counts from the directory of the settings file. The fallback is taken as it is. */
+    /** An optional path, resolved against the directory of the settings file. The fallback is not resolved. */
     public Path path(String key, Path fallback) {
         return optional(key, fallback, "a path of a file", this::toPath);
     }
 
-    /** A mapping of texts, in the order of the file; empty where absent. */
+    /** A mapping of strings, in file order; empty if absent. */
     public Map<String, String> stringMap(String key) {
         SettingsSection section = section(key);
         Map<String, String> map = new LinkedHashMap<>();
@@ -205,7 +205,7 @@ public final class SettingsSection {
         return Collections.unmodifiableMap(map);
     }
 
-    /** A nested mapping; without any key where absent, so that what must be given in it is reported as missing. */
+    /** A nested mapping. If absent it is empty, so that its required keys are reported as missing. */
     public SettingsSection section(String key) {
         KeyRecorder recorder = reader.recorder();
         if (recorder != null) {
@@ -215,15 +215,15 @@ public final class SettingsSection {
         return node == null ? new SettingsSection(reader, prefix + key + ".", null, line) : nested(key, node);
     }
 
-    /** Nested mappings by name, in the order of the file; empty where absent. */
+    /** Nested mappings by name, in file order; empty if absent. */
     public Map<String, SettingsSection> sectionMap(String key) {
         return sectionMap(key, name -> null);
     }
 
     /**
-     * Nested mappings by name, in the order of the file; empty where absent. Each key must be a valid name.
+     * Nested mappings by name, in file order; empty if absent. Each key must be a valid name.
      *
-     * @param validator gives what is wrong with a name, such as {@code 'a b' (must be ...)}; null for a valid name
+     * @param validator returns the error for a name, such as {@code 'a b' (must be ...)}; null for a valid name
      */
     public Map<String, SettingsSection> sectionMap(String key, Function<String, @Nullable String> validator) {
         SettingsSection section = section(key);
@@ -238,7 +238,7 @@ public final class SettingsSection {
         return Collections.unmodifiableMap(map);
     }
 
-    /** A list of mappings, in the order of the file; empty where absent. */
+    /** A list of mappings, in file order; empty if absent. */
     public List<SettingsSection> sections(String key) {
         Node node = find(key);
         List<SettingsSection> list = new ArrayList<>();
@@ -255,11 +255,11 @@ public final class SettingsSection {
     }
 
     /**
-     * Notes a mistake unless the condition holds, for relations between values. Says nothing where the key has a
-     * mistake already.
+     * Records an error unless the condition holds, for constraints between values. Does nothing if the key already has
+     * an error.
      *
-     * @param value the key's value, given or by default
-     * @param expected what the value must be, such as {@code must be at least 3 x heartbeat-interval-millis = 600}
+     * @param value the key's configured or default value
+     * @param expected the constraint, such as {@code must be at least 3 x heartbeat-interval-millis = 600}
      */
     public void check(boolean condition, String key, Object value, String expected) {
         if (!condition && !reader.hasError(prefix + key)) {
@@ -329,12 +329,12 @@ public final class SettingsSection {
         return null;
     }
 
-    /** The names in a mapping whose keys people choose. */
+    /** The keys of a mapping with user-defined keys. */
     private Set<String> names() {
         return reader.recorder() == null ? entries.keySet() : Set.of(KeyRecorder.ANY_NAME);
     }
 
-    /** Finds the node of a key's value, in the file or from the respondent. The fallback is null if the key is required. */
+    /** Finds a key's value node in the file or from the recorder. The fallback is null if the key is required. */
     private @Nullable Node find(String key, String expected, @Nullable Object fallback) {
         KeyRecorder recorder = reader.recorder();
         if (recorder == null) {
@@ -384,7 +384,7 @@ public final class SettingsSection {
         return nearest != null ? "did you mean " + nearest + "?" : "known here: " + String.join(", ", knownKeys);
     }
 
-    /** The Levenshtein distance: how many letters must be put in, taken out or changed. */
+    /** The Levenshtein distance. */
     private static int distance(String left, String right) {
         int[] row = new int[right.length() + 1];
         Arrays.setAll(row, i -> i);
@@ -453,7 +453,7 @@ public final class SettingsSection {
         return Arrays.stream(constants).map(SettingsSection::kebab).collect(Collectors.joining(", "));
     }
 
-    /** A constant as settings, commands and reports write it: {@code HELD_BY_TWO} is {@code held-by-two}. */
+    /** Formats a constant for settings, commands and reports: {@code HELD_BY_TWO} becomes {@code held-by-two}. */
     public static String kebab(Enum<?> constant) {
         return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }

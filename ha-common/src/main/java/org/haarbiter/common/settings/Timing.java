@@ -1,18 +1,18 @@
 package org.haarbiter.common.settings;
 
 /**
- * The arbiter's intervals and time limits. All are in ms, except the drift.
+ * The arbiter's intervals and timeouts. All are in ms, except the drift.
  *
- * @param heartbeatIntervalMillis an agent speaks at least this often; it also speaks at once when something changed
- * @param heartbeatTimeoutMillis a member unheard for so long is suspected
- * @param leaseMillis a primary may write for so long after it sent a heartbeat that was answered
- * @param fenceBudgetMillis the agent begins to fence itself this long before its lease ends
- * @param maxClockDriftPerMille how much faster one clock may run than another, in thousandths; the wait for a lease's end is that much
- *     longer
- * @param replicaWaitMillis once enough replicas have sealed, the leader waits this long for the other reachable ones
- * @param probeTimeoutMillis a server that hasn't answered for so long counts as hung
- * @param processPollIntervalMillis how often the agent probes the state of the server's process
- * @param electionTimeoutMillis the masters elect another leader after so long without one
+ * @param heartbeatIntervalMillis the maximum time between an agent's heartbeats; a change triggers one immediately
+ * @param heartbeatTimeoutMillis a member without a heartbeat for this long is suspected
+ * @param leaseMillis how long a primary may stay writable after it sent a heartbeat that got a response
+ * @param fenceBudgetMillis the agent starts fencing this long before its lease expires
+ * @param maxClockDriftPerMille how much faster one clock may run than another, in thousandths; the wait for lease
+ *     expiry is extended accordingly
+ * @param replicaWaitMillis once enough replicas are sealed, the leader waits this long for the remaining reachable ones
+ * @param probeTimeoutMillis a server that has not responded for this long is considered hung
+ * @param processPollIntervalMillis how often the agent polls the state of the server process
+ * @param electionTimeoutMillis the masters start an election after this long without a leader
  */
 public record Timing(
         int heartbeatIntervalMillis,
@@ -25,11 +25,11 @@ public record Timing(
         int processPollIntervalMillis,
         int electionTimeoutMillis) {
 
-    /** Values that fit each other. */
+    /** Presets of consistent values. */
     public enum Profile {
         /** For one LAN. */
         FAST,
-        /** For data centres of one region. */
+        /** For sites in one region. */
         NORMAL,
         /** For masters and members in several regions. */
         WAN;
@@ -45,8 +45,8 @@ public record Timing(
     }
 
     /**
-     * Reads {@code profile} (normal where absent) and what overrides it, and checks the relations between the values.
-     * Agents and masters of one arbiter must be given the same.
+     * Reads {@code profile} (default: normal) and its overrides, and validates the constraints between the values. All
+     * agents and masters of an arbiter cluster must have the same timing.
      */
     public static Timing read(SettingsSection section) {
         Timing base = section.oneOf("profile", Profile.NORMAL).timing();
@@ -64,7 +64,7 @@ public record Timing(
         return timing;
     }
 
-    /** A copy with this fence budget, or with the largest budget that the lease leaves room for. */
+    /** A copy with this fence budget, capped at the maximum that the lease allows. */
     public Timing withFenceBudgetMillis(int desired) {
         int max = Math.min((leaseMillis - 1) / 2, leaseMillis - 3 * heartbeatIntervalMillis);
         return new Timing(
@@ -118,7 +118,10 @@ public record Timing(
                 "must be at least " + factor + " x " + unit + " = " + factor * unitMillis);
     }
 
-    /** How long a lease granted elsewhere may still be running by this clock, in ms: the lease and the drift allowance. */
+    /**
+     * The maximum duration, by this clock, of a lease granted on another host: the lease plus the drift allowance, in
+     * ms.
+     */
     public long leaseWithDriftMillis() {
         return leaseMillis + (leaseMillis * (long) maxClockDriftPerMille + 999) / 1000;
     }

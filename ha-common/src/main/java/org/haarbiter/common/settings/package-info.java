@@ -1,4 +1,4 @@
-/** Settings files into records: typed access that gathers every mistake and reports them at once, with line numbers. */
+/** Typed access to settings files, which collects all errors and reports them at once with line numbers. */
 @NullMarked
 package org.haarbiter.common.settings;
 

@@ -8,10 +8,10 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Sends datagrams to a Unix socket, which Java 17 can't. For one thread at a time; never waits.
+ * Sends datagrams to a Unix socket, which Java 17 does not support. Never blocks. Not thread-safe.
  *
- * <p>This class uses JNA, which is loaded anyway. Loading junixsocket 2.10.1 as well was measured at 270 classes, 3.6 MB of resident
- * memory and 135 ms of CPU time for each process.
+ * <p>This class uses JNA, which is loaded anyway. Loading junixsocket 2.10.1 as well was measured at 270 classes, 3.6
+ * MB of resident memory and 135 ms of CPU time for each process.
  */
 final class NotifySocket implements AutoCloseable {
     private static final int AF_UNIX = 1;
@@ -46,9 +46,9 @@ final class NotifySocket implements AutoCloseable {
     }
 
     /**
-     * Makes the socket; nobody need listen yet.
+     * Creates the socket. The receiver need not exist yet.
      *
-     * @param name an absolute path, or {@code @} and a name without a file
+     * @param name an absolute path, or {@code @} followed by an abstract socket name
      * @throws IOException if the name has neither form, or is too long
      */
     NotifySocket(String name) throws IOException {
@@ -60,7 +60,7 @@ final class NotifySocket implements AutoCloseable {
         }
     }
 
-    /** The name as a sockaddr_un (unix(7)); throws {@link IOException} where it can't be one. */
+    /** Encodes the name as a sockaddr_un (unix(7)); throws {@link IOException} if it is invalid. */
     static Memory address(String name) throws IOException {
         byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
         boolean abstractName = name.startsWith("@");
@@ -73,7 +73,7 @@ final class NotifySocket implements AutoCloseable {
         if (abstractName) {
             bytes[0] = 0;
         }
-        // A name without a file is as long as the address says; a path ends with a zero.
+        // The address length delimits an abstract name; a path is null-terminated.
         Memory address = new Memory(FAMILY_BYTES + (long) bytes.length + (abstractName ? 0 : 1));
         address.clear();
         address.setShort(0, (short) AF_UNIX);
@@ -84,7 +84,7 @@ final class NotifySocket implements AutoCloseable {
     /**
      * Sends the lines as one datagram.
      *
-     * @throws IOException with a sentence where the message didn't arrive
+     * @throws IOException with the reason if the datagram was not delivered
      */
     void send(String lines) throws IOException {
         byte[] bytes = lines.getBytes(StandardCharsets.UTF_8);

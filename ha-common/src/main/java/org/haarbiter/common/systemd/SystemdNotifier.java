@@ -9,17 +9,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reports this process's state to the service manager that started it, as sd_notify(3) and sd_watchdog_enabled(3) describe.
- * Without a service manager every method does nothing. A message that doesn't arrive is logged once and tried again with
- * {@link #keepAlive}; nothing ever waits.
+ * Reports this process's state to its service manager, as described in sd_notify(3) and sd_watchdog_enabled(3). Without
+ * a service manager every method is a no-op. A failed send is logged once and retried by {@link #keepAlive}. No method
+ * blocks.
  *
- * <p>Threads: any. {@link #keepAlive} is called only by the thread whose standstill is dangerous, after it did its work. A feed from a
- * timer would go on while that thread hangs.
+ * <p>Thread-safe. Only the thread that the watchdog monitors calls {@link #keepAlive}, after doing its work. Pings from
+ * a timer would continue while that thread hangs.
  */
 public final class SystemdNotifier implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SystemdNotifier.class);
 
-    /** The number of feeds within the watchdog's time. Two is the least that systemd advises, and a feed may be late on a busy machine. */
+    /**
+     * The number of pings per watchdog timeout. systemd recommends at least two, and a ping may be late on a busy host.
+     */
     private static final int PINGS_PER_TIMEOUT = 4;
 
     private static final int MAX_STATUS_LENGTH = 300;
@@ -48,10 +50,10 @@ public final class SystemdNotifier implements AutoCloseable {
     }
 
     /**
-     * An instance for the service manager that NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID name.
+     * Creates a notifier from NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID.
      *
      * @param environment this process's environment
-     * @param pid this process's pid: a watchdog that is meant for another process isn't fed
+     * @param pid this process's pid; a watchdog for another process is not pinged
      */
     public static SystemdNotifier of(Map<String, String> environment, long pid) {
         String name = environment.getOrDefault("NOTIFY_SOCKET", "");
@@ -85,7 +87,7 @@ public final class SystemdNotifier implements AutoCloseable {
                 return value;
             }
         } catch (NumberFormatException e) {
-            // Said below, as a number that is too small.
+            // Logged below, like a non-positive number.
         }
         LOG.error("WATCHDOG_USEC: '{}' (must be a number of microseconds above 0): the watchdog isn't fed", micros);
         return 0;
@@ -96,39 +98,41 @@ public final class SystemdNotifier implements AutoCloseable {
         return socket != null;
     }
 
-    /** This process is killed when {@link #keepAlive} wasn't called for so long, in ms; 0 for never. */
+    /**
+     * The watchdog timeout in ms: the process is killed if {@link #keepAlive} is not called within it. 0 if disabled.
+     */
     public long watchdogMillis() {
         return TimeUnit.NANOSECONDS.toMillis(watchdogNanos);
     }
 
-    /** Reports that the process does its work from here on. */
+    /** Reports that startup is complete. */
     public synchronized void notifyReady() {
         ready = true;
         send(false, 0);
     }
 
-    /** Reports the process's status in one sentence. The sentence is sent only if it has changed. */
+    /** Reports a one-line status, if it has changed. */
     public synchronized void notifyStatus(String message) {
         String line = message.replace('\n', ' ');
         status = line.length() <= MAX_STATUS_LENGTH ? line : line.substring(0, MAX_STATUS_LENGTH - 3) + "...";
         send(false, 0);
     }
 
-    /** Notes that the thread that must not stand still has done its work. Feeds the watchdog if a feed is due. */
+    /** Records that the monitored thread has made progress, and pings the watchdog if a ping is due. */
     public synchronized void keepAlive(long nowNanos) {
         send(watchdogNanos > 0 && (!pinged || nowNanos - lastPingNanos >= watchdogNanos / PINGS_PER_TIMEOUT), nowNanos);
     }
 
     /**
-     * The time when the next {@link #keepAlive} is needed. {@link Long#MAX_VALUE} if no call is needed, or the call is overdue and nothing
-     * but work helps.
+     * When the next {@link #keepAlive} is due. {@link Long#MAX_VALUE} if none is needed, or if it is overdue, in which
+     * case a timer would not help.
      */
     public synchronized long dueNanos(long nowNanos) {
         long due = lastPingNanos + watchdogNanos / PINGS_PER_TIMEOUT;
         return watchdogNanos == 0 || !pinged || due - nowNanos <= 0 ? Long.MAX_VALUE : due;
     }
 
-    /** Reports that the process was asked to stop and is stopping. */
+    /** Reports that the process is shutting down. */
     public synchronized void notifyStopping() {
         stopping = true;
         status = "stopping";

@@ -1,4 +1,4 @@
-/** Reports on this process to a service manager, in systemd's protocol. */
+/** Notifies a service manager using the systemd protocol. */
 @NullMarked
 package org.haarbiter.common.systemd;
 

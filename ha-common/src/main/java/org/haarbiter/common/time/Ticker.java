@@ -1,14 +1,15 @@
 package org.haarbiter.common.time;
 
 /**
- * A monotonic clock. Its values mean nothing but their differences, and are compared by subtraction only. May be read
- * from any thread.
+ * A monotonic clock. Only differences between its values are meaningful, so compare them by subtraction. Thread-safe.
  */
 @FunctionalInterface
 public interface Ticker {
-    /** The machine's monotonic clock. It doesn't jump when the wall clock is set, and stands still while the machine is suspended. */
+    /**
+     * The system's monotonic clock. It is unaffected by wall-clock changes, and stops while the machine is suspended.
+     */
     Ticker SYSTEM = System::nanoTime;
 
-    /** The present moment, in ns. */
+    /** The current time in ns. */
     long nanos();
 }

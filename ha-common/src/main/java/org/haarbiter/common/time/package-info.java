@@ -1,4 +1,4 @@
-/** Time as an argument: code that measures time is given its clock. */
+/** An injectable clock for code that measures time. */
 @NullMarked
 package org.haarbiter.common.time;
 

@@ -17,10 +17,7 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads files of certificates: the authorities that may have issued a server's certificate. Gives them in the form that Java's own
- * trust managers and database drivers want.
- */
+/** Reads CA certificate files into the forms that Java's trust managers and database drivers require. */
 public final class CaCertificates {
     private CaCertificates() {}
 
@@ -41,7 +38,7 @@ public final class CaCertificates {
     }
 
     /**
-     * A trust manager that accepts every certificate that one of these authorities vouches for.
+     * Creates a trust manager that accepts any certificate issued by one of these CAs.
      *
      * @param file PEM
      */

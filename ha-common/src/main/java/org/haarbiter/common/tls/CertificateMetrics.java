@@ -4,11 +4,11 @@ import io.prometheus.client.Collector;
 import io.prometheus.client.GaugeMetricFamily;
 import java.util.List;
 
-/** Gives Prometheus the metrics of the certificates in use. Any thread. */
+/** Exports the metrics of the certificates in use to Prometheus. Thread-safe. */
 public final class CertificateMetrics extends Collector {
     private final TlsContext tls;
 
-    /** Creates a collector for the certificates of this TLS setup. */
+    /** Creates a collector for the certificates of this TLS context. */
     public CertificateMetrics(TlsContext tls) {
         this.tls = tls;
     }

@@ -16,11 +16,11 @@ import javax.net.ssl.SSLSession;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * The names in a certificate. Immutable; for any thread.
+ * The names in a certificate. Immutable.
  *
- * @param names its subject's common name first, if it has one, then its alternative names: DNS, mail and URI
- * @param units its subject's organizational units
- * @param addresses the alternative names that are addresses
+ * @param names the subject's common name, if any, followed by the DNS, email and URI alternative names
+ * @param units the subject's organizational units
+ * @param addresses the IP address alternative names
  */
 public record CertificateNames(List<String> names, List<String> units, List<String> addresses) {
     /** The value for a certificate without names. */
@@ -38,7 +38,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
         addresses = List.copyOf(addresses);
     }
 
-    /** True if the certificate is that of a process at this host, which is an address or a name. */
+    /** Whether the certificate was issued for this host, given as an address or a name. */
     public boolean matchesHost(String host) {
         byte[] address = NetUtil.createByteArrayFromIpAddressString(host);
         return address == null
@@ -47,19 +47,19 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
                         .anyMatch(each -> Arrays.equals(NetUtil.createByteArrayFromIpAddressString(each), address));
     }
 
-    /** The names of the other end of a connection; {@link #NONE} if it showed no certificate. */
+    /** The peer's names; {@link #NONE} if it presented no certificate. */
     public static CertificateNames of(SSLSession session) {
         Certificate[] chain;
         try {
             chain = session.getPeerCertificates();
         } catch (SSLPeerUnverifiedException e) {
-            // It showed none, which is what this exception is for.
+            // The peer presented no certificate.
             return NONE;
         }
         return chain[0] instanceof X509Certificate certificate ? of(certificate) : NONE;
     }
 
-    /** The names in one certificate. A part that can't be parsed gives no name. */
+    /** The names in one certificate. Unparsable parts are skipped. */
     static CertificateNames of(X509Certificate certificate) {
         List<String> names = new ArrayList<>();
         List<String> units = new ArrayList<>();

@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks periodically whether the files of a {@link TlsContext} were renewed. It has a thread of its own, so that no event loop waits for a
- * file system. Begins at once; for any thread.
+ * Periodically reloads the files of a {@link TlsContext} when they change. Uses its own thread, which starts
+ * immediately, so that no event loop blocks on the file system. Thread-safe.
  */
 public final class CertificateReloader implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateReloader.class);
@@ -30,7 +30,7 @@ public final class CertificateReloader implements AutoCloseable {
     private final Clock clock;
     private final ScheduledExecutorService scheduler;
 
-    // The rest belongs to the thread.
+    // Confined to the scheduler thread.
     private String previousProblem = "";
     private String loggedProblem = "";
     private Instant lastReminder = Instant.MIN;
@@ -91,7 +91,8 @@ public final class CertificateReloader implements AutoCloseable {
     private void poll() {
         try {
             tls.reload();
-            // A certificate and its key are two files: between the two the pair doesn't fit, and it's no mistake yet.
+            // Certificate and key are separate files and briefly mismatch during a renewal, so log only a problem that
+            // persists.
             String problem = tls.problem();
             if (problem.equals(previousProblem) && !problem.equals(loggedProblem)) {
                 loggedProblem = problem;
@@ -108,7 +109,7 @@ public final class CertificateReloader implements AutoCloseable {
                 problems().forEach(each -> LOG.warn("{}", each));
             }
         } catch (RuntimeException e) {
-            // A scheduled task that throws is never run again, and nobody hears of it.
+            // An uncaught exception would silently cancel the scheduled task.
             LOG.error("tls: looking for renewed files failed; it is tried again", e);
         }
     }

@@ -10,12 +10,13 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The rules for which names in a certificate make its owner a master, or the agent of a member. One authority issues all
- * certificates. Without such names an agent's stolen key would pass for a master's, and a test master for a production master.
+ * The rules that map certificate names to masters and member agents. One CA issues all certificates, so without these
+ * names a stolen agent key could impersonate a master, and a test master a production master.
  *
- * @param agent the name that the certificate of a member's agent must have, with {@code {cluster}}, {@code {group}} and {@code {member}}
- * @param master the name that a master's certificate must have, with {@code {cluster}}, and {@code {name}} for any name
- * @param cluster the cluster whose masters and agents are trusted; null if it is unknown, and then no peer is trusted
+ * @param agent the name template for an agent's certificate, with {@code {cluster}}, {@code {group}} and
+ *     {@code {member}}
+ * @param master the name template for a master's certificate, with {@code {cluster}}, and {@code {name}} for any name
+ * @param cluster the cluster whose masters and agents are trusted; null if unknown, in which case no peer is trusted
  */
 public record IdentityRules(
         String agent, String master, @Nullable String cluster) {
@@ -73,15 +74,15 @@ public record IdentityRules(
                 agent, Map.of("cluster", cluster == null ? "CLUSTER" : cluster, "group", group, "member", member));
     }
 
-    /** True if one of these names is that of some member's agent, in any cluster. */
+    /** Whether one of the names is an agent's, in any cluster. */
     public boolean isAnyAgent(CertificateNames names) {
         return matches(names, agent, Map.of());
     }
 
     /**
-     * A check that accepts the agents of this agent's group, as far as its own certificate shows the group.
+     * A verifier that accepts the agents of this agent's group, or of any group if its own certificate identifies none.
      *
-     * @param ownNames the certificate of an agent
+     * @param ownNames the names in this agent's certificate
      */
     public PeerVerifier sameGroupAs(CertificateNames ownNames) {
         Pattern pattern = pattern(agent, withClusterPattern(Map.of("group", "(?<group>" + ANY_NAME + ")")));
@@ -98,14 +99,14 @@ public record IdentityRules(
                 isAgent(names, Map.of()) ? null : "its certificate is that of " + names + " (must be an agent's)";
     }
 
-    /** A check that accepts any agent of the cluster, whatever its group. */
+    /** A verifier that accepts any agent of the cluster. */
     public PeerVerifier anyClusterAgent() {
         return names -> isAgent(names, Map.of())
                 ? null
                 : "its certificate is that of " + names + " (must be an agent's: " + agentName("GROUP", "MEMBER") + ")";
     }
 
-    /** A check that accepts only the agent of this member. */
+    /** A verifier that accepts only the agent of this member. */
     public PeerVerifier agentOf(String group, String member) {
         return names -> isAgent(names, Map.of("group", Pattern.quote(group), "member", Pattern.quote(member)))
                 ? null
@@ -113,12 +114,18 @@ public record IdentityRules(
                         + ": an agent speaks for its own member only)";
     }
 
-    /** Says whether the certificate's owner is an agent or a master, of any cluster; null if the owner is a person or another program. */
+    /**
+     * Describes the certificate's owner as an agent or a master, of any cluster; null if it is a user or another
+     * program.
+     */
     public @Nullable String processKind(CertificateNames names) {
         return isAnyAgent(names) ? "an agent" : matches(names, master, Map.of()) ? "a master" : null;
     }
 
-    /** A check that accepts any master of the cluster. An agent never passes as a master, whatever other names it has. */
+    /**
+     * A verifier that accepts any master of the cluster. An agent is never accepted as a master, regardless of its
+     * other names.
+     */
     public PeerVerifier anyMaster() {
         return names -> !isAnyAgent(names) && matches(names, master, withClusterPattern(Map.of()))
                 ? null
@@ -159,7 +166,7 @@ public record IdentityRules(
                 text.append(Pattern.quote(template.substring(end))).toString());
     }
 
-    /** Fills in a template in one pass, so that a placeholder within a group's name isn't filled in a second time. */
+    /** Expands a template in one pass, so that a placeholder within a group name is not expanded again. */
     private static String expand(String template, Map<String, String> values) {
         return PLACEHOLDER
                 .matcher(template)

@@ -2,13 +2,13 @@ package org.haarbiter.common.tls;
 
 import org.jspecify.annotations.Nullable;
 
-/** Checks the identity of the other end of a TLS connection. Called once a handshake, on any thread; must not block. */
+/** Verifies the identity of a TLS peer. Called once per handshake, on any thread; must not block. */
 @FunctionalInterface
 public interface PeerVerifier {
-    /** Accepts every peer that the authority vouches for. */
+    /** Accepts any peer with a certificate from a trusted CA. */
     PeerVerifier ACCEPT_ALL = names -> null;
 
-    /** The objection to this peer, as a sentence that says what was expected; null if there is none. */
+    /** Returns why the peer is rejected, including what was expected; null if it is accepted. */
     @Nullable
     String verify(CertificateNames names);
 }

@@ -13,8 +13,8 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.settings.SettingsException;
 
 /**
- * Reads the file that locks out stolen certificates. Each line has a serial number, as {@code openssl x509 -serial} writes it, and
- * after {@code #} the certificate's owner.
+ * Reads the file of revoked certificates. Each line has a serial number as printed by {@code openssl x509 -serial}, and
+ * the certificate's owner after {@code #}.
  */
 final class RevocationList {
     private static final Pattern SERIAL = Pattern.compile("[0-9a-fA-F]{1,40}");

@@ -6,7 +6,7 @@ import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/** Judges the certificate of a server that is called over a socket of the JDK's, at each connection. For any thread. */
+/** Validates a server's certificate on each connection over a JDK socket. Thread-safe. */
 public abstract class ServerTrustManager extends X509ExtendedTrustManager {
     @Override
     public abstract void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)

@@ -14,17 +14,17 @@ import org.haarbiter.common.protocol.MessageEncoder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tests whether a master accepts an agent's certificate and format version, before there is an agent. With TLS 1.3 a client is connected before
- * the other end has looked at its certificate, so only an answer proves it.
+ * Checks, without a running agent, whether a master accepts an agent's certificate and format version. In TLS 1.3 the
+ * client's handshake completes before the server validates its certificate, so only a response proves acceptance.
  */
 public final class TlsConnectivityCheck {
     private TlsConnectivityCheck() {}
 
     /**
-     * Pings a master as an agent would. Blocks for up to three times the limit.
+     * Pings a master as an agent would. Blocks for up to three times the timeout.
      *
      * @param tls null for an unencrypted link
-     * @param group the group of the member whose agent has these certificate files
+     * @param group the group of the member whose agent uses these certificate files
      * @return the problem; null if there is none
      */
     public static @Nullable Problem run(

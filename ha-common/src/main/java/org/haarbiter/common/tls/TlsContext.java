@@ -54,13 +54,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Mutual TLS 1.3: each end shows a certificate that the other's CA file vouches for. Renewed files count from the next
- * {@link #reload} on, for connections made after it. An open connection is closed if its certificate is no longer valid, see
- * {@link #track}. For any thread.
+ * Mutual TLS 1.3: each side presents a certificate issued by a CA in the other's CA file. Renewed files apply to
+ * connections made after the next {@link #reload}. An open connection is closed when its peer's certificate becomes
+ * invalid; see {@link #track}. Thread-safe.
  */
 public final class TlsContext {
     static {
-        // Of TLS 1.2: nobody needs a second handshake on one connection, and each takes processor time.
+        // TLS 1.2 renegotiation is never needed, and each handshake costs CPU time.
         System.setProperty("jdk.tls.rejectClientInitiatedRenegotiation", "true");
     }
 
@@ -84,12 +84,15 @@ public final class TlsContext {
 
         @Override
         public String toString() {
-            // The key is in it.
+            // Do not expose the key.
             return "Content";
         }
     }
 
-    /** One loaded set of files. A resumed session isn't checked again, so every set has contexts, and thus sessions, of its own. */
+    /**
+     * One loaded set of files. Resumed sessions are not revalidated, so each set has its own contexts and session
+     * caches.
+     */
     private record LoadedFiles(
             FileContents content,
             CertificateNames ownNames,
@@ -98,7 +101,7 @@ public final class TlsContext {
             Instant expiresAt,
             Set<TrustAnchor> trustAnchors) {}
 
-    /** An open connection, with the certificate chain that its other end has shown. */
+    /** An open connection and the certificate chain that its peer presented. */
     private record TrackedConnection(List<X509Certificate> chain, Channel channel) {}
 
     private final TlsSettings settings;
@@ -114,15 +117,15 @@ public final class TlsContext {
     /**
      * Reads the files.
      *
-     * @throws SettingsException naming the file and what it must be
+     * @throws SettingsException with the file and the expected content
      */
     public static TlsContext load(TlsSettings settings) {
         return new TlsContext(settings, build(settings, FileContents.of(settings)));
     }
 
     /**
-     * Reads the files again, and uses them from now on if they have changed. If they can't be used, the files read before stay in use,
-     * and {@link #problem} says why. Blocks as reading files does.
+     * Reloads the files if they have changed. If they are unusable, the previous ones stay in use and {@link #problem}
+     * gives the reason. Blocks on file I/O.
      *
      * @return whether new files are in use
      */
@@ -167,10 +170,10 @@ public final class TlsContext {
     }
 
     /**
-     * Closes a connection as soon as the other end's certificate is no longer valid. That happens within a {@link #reload} after a file
-     * changes or the certificate expires.
+     * Tracks a connection, so that the first {@link #reload} after its peer's certificate expires or is invalidated by
+     * a file change closes it.
      *
-     * @return whether the certificate is valid now; if it isn't, the connection is closed
+     * @return whether the certificate is valid now; if not, the connection is closed
      */
     public boolean track(SSLSession session, Channel channel) {
         List<X509Certificate> chain = chain(session);
@@ -185,7 +188,7 @@ public final class TlsContext {
         return error == null;
     }
 
-    /** The reason why the other end's certificate is no longer valid; null if it is valid, or none was shown. */
+    /** Why the peer's certificate is no longer valid; null if it is valid or none was presented. */
     public @Nullable String validationError(SSLSession session) {
         List<X509Certificate> chain = chain(session);
         return chain.isEmpty() ? null : validationError(chain);
@@ -197,7 +200,7 @@ public final class TlsContext {
                     .map(X509Certificate.class::cast)
                     .toList();
         } catch (SSLPeerUnverifiedException e) {
-            // It showed none, which is what this exception is for.
+            // The peer presented no certificate.
             return List.of();
         }
     }
@@ -211,7 +214,7 @@ public final class TlsContext {
         try {
             PKIXParameters parameters = new PKIXParameters(current.trustAnchors());
             parameters.setRevocationEnabled(false);
-            // Others may show an authority as well that is trusted here: the way to it ends before it.
+            // The peer's chain may include a trust anchor, which must not be part of the path.
             List<X509Certificate> path = new ArrayList<>();
             for (X509Certificate certificate : chain) {
                 if (!path.isEmpty()
@@ -229,7 +232,7 @@ public final class TlsContext {
         }
     }
 
-    /** Why the files as they are now can't be used, for an operator; empty while they can. */
+    /** Why the current files are unusable, for an operator; empty if they are usable. */
     public String problem() {
         return problem;
     }
@@ -239,7 +242,10 @@ public final class TlsContext {
         return loaded.ownNames();
     }
 
-    /** The rules that tell agents and masters apart. If the settings name no cluster, the cluster in this process's certificate counts. */
+    /**
+     * The rules that identify agents and masters. If no cluster is configured, the one in this process's certificate is
+     * used.
+     */
     public IdentityRules rules() {
         IdentityRules rules = settings.rules();
         return rules.cluster() == null ? rules.withCluster(rules.clusterOf(ownNames())) : rules;
@@ -249,19 +255,19 @@ public final class TlsContext {
         return settings.verifyHost();
     }
 
-    /** A check that the other end is a master, by the rules at the time of each connection. */
+    /** A verifier that accepts a master, by the rules in effect at each connection. */
     public PeerVerifier anyMaster() {
         return names -> rules().anyMaster().verify(names);
     }
 
-    /** A check that the other end is the agent of this member, by the rules at the time of each connection. */
+    /** A verifier that accepts this member's agent, by the rules in effect at each connection. */
     public PeerVerifier agentOf(String group, String member) {
         return names -> rules().agentOf(group, member).verify(names);
     }
 
-    /** The weaknesses that admit more peers than necessary, though the certificates are valid. */
+    /** Problems with this process's identity, and weak settings that admit more peers than necessary. */
     public List<Problem> weaknesses() {
-        // Only masters are told their cluster; agents are in that of their certificate.
+        // Only masters have a configured cluster; agents take it from their certificate.
         String identityError =
                 settings.rules().cluster() == null ? null : rules().anyMaster().verify(ownNames());
         if (identityError != null) {
@@ -324,10 +330,10 @@ public final class TlsContext {
     }
 
     /**
-     * A client context for servers that ask for no certificate and aren't part of the link: TLS 1.3 or 1.2.
+     * Creates a TLS 1.3 or 1.2 client context for servers outside the link that require no client certificate.
      *
-     * @param ca the authorities that may issue the other end's certificate, in PEM; read once
-     * @throws SettingsException naming the file and what it must be
+     * @param ca a PEM file with the trusted CAs; read once
+     * @throws SettingsException with the file and the expected content
      */
     public static SSLContext trustingContext(Path ca) {
         try {
@@ -343,15 +349,15 @@ public final class TlsContext {
     }
 
     /**
-     * A context for the JDK's HTTP client, which reconnects by itself when a connection breaks. The other end must pass the check at
-     * each connection. TLS 1.3 or 1.2.
+     * Creates a TLS 1.3 or 1.2 context for the JDK's HTTP client. That client reconnects automatically, so the verifier
+     * runs on every connection.
      *
-     * @param ca the authorities that may issue the other end's certificate, in PEM; read once
-     * @param clientSettings the certificate and key to show, also read once; null for none
-     * @throws SettingsException naming the file and what it must be
+     * @param ca a PEM file with the trusted CAs; read once
+     * @param clientSettings the client certificate and key, also read once; null for none
+     * @throws SettingsException with the file and the expected content
      */
     public static SSLContext trustingContext(Path ca, @Nullable TlsSettings clientSettings, PeerVerifier verifier) {
-        // Says what is wrong with the file.
+        // Called only for its error messages.
         parseCertificates(ca, readBytes(ca));
         try {
             X509ExtendedTrustManager delegate = CaCertificates.trustManager(ca);
@@ -382,12 +388,12 @@ public final class TlsContext {
         }
     }
 
-    /** The earliest expiry among the certificates in the files; from then on connections are refused. */
+    /** The earliest expiry among the certificates in the files, after which connections are rejected. */
     public Instant expiresAt() {
         return loaded.expiresAt();
     }
 
-    /** The context for a server other than the link, such as the masters' Raft traffic. Ask for it at each connection. */
+    /** The server context for other protocols than the link, such as Raft. Request it for each connection. */
     public SslContext server() {
         return loaded.server();
     }
@@ -400,7 +406,7 @@ public final class TlsContext {
         return ((JdkSslContext) server()).context();
     }
 
-    /** The context for a client other than the link. Ask for it at each connection. */
+    /** The client context for other protocols than the link. Request it for each connection. */
     public SslContext client() {
         return loaded.client();
     }
@@ -463,7 +469,7 @@ public final class TlsContext {
             try {
                 return KeyFactory.getInstance(algorithm).generatePrivate(new PKCS8EncodedKeySpec(bytes));
             } catch (InvalidKeySpecException e) {
-                // Not of this algorithm: the next is tried, and the last failure is told.
+                // Try the next algorithm; the last failure is reported.
                 lastFailure = e;
             } catch (GeneralSecurityException e) {
                 throw new IllegalStateException("every JDK knows " + algorithm, e);

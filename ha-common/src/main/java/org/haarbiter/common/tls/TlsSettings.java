@@ -7,12 +7,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * The paths of a connection's keys and certificates. All files are PEM.
  *
- * @param certificate this process's certificate, then its issuers up to the CA if there are any between
- * @param key its private key, PKCS #8, unencrypted, readable by the owner alone
- * @param ca certificates of the authorities that may issue the other end's certificate
- * @param verifyHost true if a client checks that the other end's certificate names the host it connected to
- * @param rules how the certificates of agents and masters are told apart
- * @param revokedSerialsFile a file with the serial numbers of certificates that are no longer valid; null for none
+ * @param certificate this process's certificate, followed by any intermediate certificates
+ * @param key its private key: PKCS #8, unencrypted, readable only by its owner
+ * @param ca the certificates of the trusted CAs
+ * @param verifyHost true if a client verifies that the server's certificate matches the host it connected to
+ * @param rules how the certificates of agents and masters are identified
+ * @param revokedSerialsFile a file with the serial numbers of revoked certificates; null for none
  */
 public record TlsSettings(
         Path certificate,
@@ -22,20 +22,20 @@ public record TlsSettings(
         IdentityRules rules,
         @Nullable Path revokedSerialsFile) {
 
-    /** Creates settings with the default rules for names. */
+    /** Creates settings with the default identity rules. */
     public TlsSettings(Path certificate, Path key, Path ca, boolean verifyHost) {
         this(certificate, key, ca, verifyHost, IdentityRules.DEFAULTS, null);
     }
 
-    /** Reads the section of a connection to a server that isn't the arbiter's; null if the section isn't in the file. */
+    /** Reads the section for a connection to an external server; null if the section is absent. */
     public static @Nullable TlsSettings read(SettingsSection section) {
         return section.isPresent() ? readFiles(section, IdentityRules.DEFAULTS, null) : null;
     }
 
     /**
-     * Reads the section of a master or an agent; null if the section isn't in the file, which means unencrypted links.
+     * Reads the section of a master or an agent; null if the section is absent, which means unencrypted links.
      *
-     * @param cluster the arbiter's identity; null where only the certificate tells it, as with agents
+     * @param cluster the arbiter cluster ID; null to take it from the certificate, as agents do
      */
     public static @Nullable TlsSettings readForArbiter(SettingsSection section, @Nullable String cluster) {
         return section.isPresent()

@@ -12,7 +12,7 @@ import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.jspecify.annotations.Nullable;
 
-/** One agent's connection to this process. For any thread. */
+/** One agent's connection to this process. Thread-safe. */
 public final class AgentConnection {
     private final long id;
     private final HostPort remote;
@@ -24,11 +24,11 @@ public final class AgentConnection {
     private volatile @Nullable IdentityRules rules;
     private volatile @Nullable String verifiedHost;
 
-    // The rest belongs to the event loop.
+    // Confined to the event loop.
     private String verifiedGroup = "";
     private String verifiedMember = "";
 
-    /** The answer that was last sent. The agent has all of it but the position from the last whole one. */
+    /** The last response sent. Apart from the position, it has the same goal as the last full response. */
     private @Nullable HeartbeatResponse base;
 
     AgentConnection(long id, HostPort remote, Channel channel, InboundThrottle throttle) {
@@ -38,32 +38,32 @@ public final class AgentConnection {
         this.throttle = throttle;
     }
 
-    /** The connection's number. Numbers grow, and are unique in the life of the server. */
+    /** The connection ID, which is increasing and unique for the lifetime of the server. */
     public long id() {
         return id;
     }
 
-    /** Where the agent's end of the connection is. */
+    /** The agent's address. */
     public HostPort remote() {
         return remote;
     }
 
     /**
-     * Sends at once and never blocks. Where the agent reads more slowly than it is answered, the newest answer
-     * replaces the one that waits; on a closed connection it is dropped.
+     * Sends a response without blocking. If the agent reads too slowly, it replaces the pending response. On a closed
+     * connection it is dropped.
      */
     public void send(HeartbeatResponse response) {
         send(() -> frame(response));
     }
 
-    /** Sends an answer to a peer's request, as {@link #send(HeartbeatResponse)} does. */
+    /** Sends a peer lease response, in the same way as {@link #send(HeartbeatResponse)}. */
     public void send(PeerLeaseResponse response) {
         send(() -> MessageEncoder.frame(response));
     }
 
     private LinkFrame frame(HeartbeatResponse response) {
         LinkFrame delta = base != null ? MessageEncoder.delta(response, base) : null;
-        // The next answer is made from this one, so the two are quickly compared.
+        // The next response is derived from this one, which makes the comparison fast.
         base = response;
         return delta == null ? MessageEncoder.frame(response) : delta;
     }
@@ -75,9 +75,10 @@ public final class AgentConnection {
     }
 
     /**
-     * Notes the proven certificate: from now on the connection speaks only for the member that it names. On the event loop.
+     * Records the authenticated certificate, which restricts the connection to the member that it identifies. Call on
+     * the event loop.
      *
-     * @param sharedThrottle the allowance of all connections with this certificate
+     * @param sharedThrottle the throttle shared by all connections with this certificate
      */
     void onAuthenticated(CertificateNames peerNames, IdentityRules identityRules, InboundThrottle sharedThrottle) {
         names = peerNames;
@@ -86,13 +87,13 @@ public final class AgentConnection {
     }
 
     /**
-     * Checks that the connection may speak for this member. On the event loop.
+     * Checks that the connection is authorized for this member. Call on the event loop.
      *
-     * @throws WireException where the certificate isn't that of this member's agent
+     * @throws WireException if the certificate does not belong to this member's agent
      */
     void checkAgentOf(String group, String member) throws WireException {
         IdentityRules identityRules = rules;
-        // A heartbeat is like the one before: its names needn't be put together again.
+        // Skip the check if the previous heartbeat was verified for the same member.
         if (identityRules == null || (member.equals(verifiedMember) && group.equals(verifiedGroup))) {
             return;
         }
@@ -105,19 +106,19 @@ public final class AgentConnection {
     }
 
     /**
-     * The sender's allowance. An agent that reconnects with the same certificate gets no new one. Without TLS each connection has its
-     * own, since many agents may have one address and nothing is proved.
+     * The sender's throttle, which survives a reconnect with the same certificate. Without TLS each connection has its
+     * own, because many agents may share an address and none is authenticated.
      */
     InboundThrottle throttle() {
         return throttle;
     }
 
-    /** The names in the agent's certificate; none before the certificate is proved, and without TLS. */
+    /** The names in the agent's certificate; empty before authentication and without TLS. */
     CertificateNames names() {
         return names;
     }
 
-    /** True if the agent's certificate is that of a process at this host. Also true without TLS, where nothing is proved. */
+    /** Whether the agent's certificate was issued for this host. Always true without TLS. */
     public boolean matchesHost(String host) {
         if (rules == null || host.equals(verifiedHost)) {
             return true;
@@ -127,17 +128,20 @@ public final class AgentConnection {
         return matches;
     }
 
-    /** Counts one more message as waiting to be processed, until {@link #onProcessed}. False if too many wait: the message is to be dropped. */
+    /**
+     * Counts a message as pending until {@link #onProcessed}. Returns false if too many are pending; the caller must
+     * then drop it.
+     */
     public boolean tryAddPending() {
         return throttle.tryAddPending();
     }
 
-    /** Counts one waiting message as processed. For any thread. */
+    /** Counts a pending message as processed. Thread-safe. */
     public void onProcessed() {
         throttle.onProcessed();
     }
 
-    /** Gives up the connection; the agent will connect anew. */
+    /** Closes the connection; the agent will reconnect. */
     public void close() {
         var unused = channel.close();
     }

@@ -7,27 +7,33 @@ import org.haarbiter.common.protocol.LinkFrame;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A mailbox for one message: the newest replaces the one that waits. Heartbeats and answers each say everything, so
- * losing an older one costs nothing, and a peer that doesn't read can't fill the memory.
+ * A mailbox for one message, in which a new message replaces the pending one. Heartbeats and responses are
+ * self-contained, so dropping an older one is harmless, and a peer that does not read cannot exhaust memory.
  *
- * <p>While a message waits, either a flush is on its way to the event loop, or the channel isn't ready; whoever makes it
- * ready calls {@link #flush}.
+ * <p>While a message is pending, either a flush is scheduled on the event loop or the channel is not writable. The
+ * handler that sees it become writable calls {@link #flush}.
  */
 final class ConflatingMailbox<T> {
     private final AtomicReference<@Nullable T> pending = new AtomicReference<>();
     private final Function<T, @Nullable LinkFrame> encoder;
 
-    /** Creates an empty mailbox. {@code encoder} runs on the event loop; it returns null for a message that has grown too old to be sent. */
+    /**
+     * Creates an empty mailbox. {@code encoder} runs on the event loop and returns null for a message that is too stale
+     * to send.
+     */
     ConflatingMailbox(Function<T, @Nullable LinkFrame> encoder) {
         this.encoder = encoder;
     }
 
-    /** Puts the message in; true where nothing waited, so that the caller must see to a {@link #flush}. Any thread. */
+    /**
+     * Stores the message. Returns true if none was pending; the caller must then schedule a {@link #flush}.
+     * Thread-safe.
+     */
     boolean put(T message) {
         return pending.getAndSet(message) == null;
     }
 
-    /** Sends the waiting message at once, if the channel takes it. On the channel's event loop. */
+    /** Sends the pending message if the channel is writable. Call on the channel's event loop. */
     void flush(Channel channel) {
         if (!channel.isWritable()) {
             return;

@@ -18,14 +18,14 @@ import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.protocol.WireLimits;
 
 /**
- * Decodes bytes to frames. A frame's length is checked before anything is allocated for it. Its sender's allowance is checked before
- * anything is parsed.
+ * Decodes bytes to frames. Checks a frame's length before allocating memory for it, and the sender's throttle before
+ * parsing it.
  */
 final class FrameDecoder extends ProtobufVarint32FrameDecoder {
     /** Decides whether a frame is read or dropped. */
     interface FrameFilter {
         /**
-         * True if the frame is to be read. Asked once for each frame.
+         * Whether the frame should be parsed. Called once per frame.
          *
          * @param bytes the frame's length
          */
@@ -43,7 +43,7 @@ final class FrameDecoder extends ProtobufVarint32FrameDecoder {
     /**
      * Creates the decoder of one connection.
      *
-     * @param maxBytes the longest frame
+     * @param maxBytes the maximum frame size
      */
     FrameDecoder(int maxBytes, FrameFilter filter) {
         super(maxBytes);
@@ -83,7 +83,10 @@ final class FrameDecoder extends ProtobufVarint32FrameDecoder {
         }
     }
 
-    /** Counts a frame's fields, to limit them: a list of empty items takes some hundred times its length in memory. */
+    /**
+     * Counts and limits a frame's fields, because a list of empty items needs several hundred times its encoded size in
+     * memory.
+     */
     private static int countFields(CodedInputStream in, Descriptors.Descriptor type, int initialCount)
             throws IOException, WireException {
         int count = initialCount;

@@ -10,7 +10,7 @@ import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.protocol.WireLimits;
 
-/** Frames to bytes: a varint length, then the message. */
+/** Encodes a frame as a varint length followed by the message. */
 @ChannelHandler.Sharable
 final class FrameEncoder extends MessageToByteEncoder<LinkFrame> {
     static final FrameEncoder INSTANCE = new FrameEncoder();

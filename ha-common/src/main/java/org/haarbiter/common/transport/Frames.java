@@ -45,7 +45,7 @@ final class Frames {
         var unused = channel.writeAndFlush(frame, channel.voidPromise());
     }
 
-    /** Runs a task on the event loop. Drops the task if the loop has ended, as then nobody is left to hear of it. */
+    /** Runs a task on the event loop. Silently drops it if the loop is shutting down. */
     static void execute(EventLoop loop, Runnable task) {
         try {
             loop.execute(task);
@@ -56,7 +56,7 @@ final class Frames {
         }
     }
 
-    /** The error under netty's wrappings. */
+    /** Returns the cause of Netty's codec exceptions. */
     static Throwable unwrap(Throwable error) {
         Throwable cause = error.getCause();
         return cause != null && (error instanceof DecoderException || error instanceof EncoderException)
@@ -64,7 +64,7 @@ final class Frames {
                 : error;
     }
 
-    /** The error as a sentence for people. */
+    /** A human-readable description of the error. */
     static String describe(Throwable error) {
         Throwable root = unwrap(error);
         if (root instanceof ClosedChannelException) {
@@ -84,7 +84,7 @@ final class Frames {
                         : ": " + deepest.getMessage());
     }
 
-    /** The address of the other end; null if the socket is closed already. */
+    /** The peer's address; null if the socket is already closed. */
     static @Nullable HostPort remoteAddress(Channel channel) {
         SocketAddress address = channel.remoteAddress();
         return address instanceof InetSocketAddress inet

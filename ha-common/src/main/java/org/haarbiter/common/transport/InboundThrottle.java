@@ -7,21 +7,21 @@ import org.haarbiter.common.ratelimit.RateLimiter;
 import org.haarbiter.common.time.Ticker;
 
 /**
- * Limits how fast one sender's frames are read, and how many of its messages may wait. A sender that exceeds the limit isn't
- * disconnected: it would come back at once, and a handshake costs more than a heartbeat. Its excess frames are dropped, and its
- * connection isn't read for a moment. For any thread.
+ * Limits one sender's frame rate and number of pending messages. A sender over the limit is not disconnected, because
+ * it would reconnect immediately and a handshake costs more than a heartbeat. Instead its excess frames are dropped and
+ * reading is paused briefly. Thread-safe.
  */
 final class InboundThrottle {
-    /** A frame counts as one more frame for each full block of this many bytes. */
+    /** A frame costs one extra token per this many bytes. */
     private static final int BYTES_PER_TOKEN = 16 << 10;
 
     /**
-     * A frame counts as one more frame for each full block of this many ranges in its positions. Ranges are read and compared one by
-     * one.
+     * A frame costs one extra token per this many ranges in its positions, because ranges are parsed and compared
+     * individually.
      */
     private static final int RANGES_PER_TOKEN = 100;
 
-    /** The most messages that may wait. An attacker's messages may take up to a megabyte each. */
+    /** The maximum number of pending messages. An attacker's messages may occupy up to a megabyte each. */
     private static final int MAX_PENDING = 16;
 
     private static final int PAUSE_MILLIS = 200;
@@ -36,9 +36,9 @@ final class InboundThrottle {
     }
 
     /**
-     * True if a frame is to be read.
+     * Whether a frame should be parsed.
      *
-     * @param onPause runs when reading of the sender's connection is paused
+     * @param onPause runs when reading from the sender's connection is paused
      */
     boolean admit(int bytes, Channel channel, Runnable onPause) {
         if (bucket.tryAcquire(1 + bytes / BYTES_PER_TOKEN, ticker.nanos())) {
@@ -60,7 +60,10 @@ final class InboundThrottle {
         }
     }
 
-    /** Counts one more message as waiting, until {@link #onProcessed}; false, and counts nothing, if too many wait. */
+    /**
+     * Counts a message as pending until {@link #onProcessed}. Returns false without counting it if too many are
+     * pending.
+     */
     boolean tryAddPending() {
         if (pending.incrementAndGet() <= MAX_PENDING) {
             return true;

@@ -40,15 +40,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An agent's link to one master, or to another agent of its group: connects, connects again, and sends the newest message. The
- * public methods are for any thread and never block.
+ * An agent's link to one master or to another agent of its group. Connects, reconnects, and sends the latest message.
+ * The public methods are thread-safe and never block.
  */
 public final class LinkClient implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LinkClient.class);
     private static final int MIN_BACKOFF_MILLIS = 50;
     private static final int MAX_BACKOFF_MILLIS = 1000;
 
-    /** A message that goes out on all links. The first link that is ready makes its frame, and the other links reuse it. */
+    /** A message for all links. The first link that is ready encodes the frame, and the others reuse it. */
     private static final class OutgoingMessage {
         private final Supplier<LinkFrame> frameSupplier;
         private final @Nullable Heartbeat heartbeat;
@@ -86,7 +86,7 @@ public final class LinkClient implements AutoCloseable {
     private volatile boolean connected;
     private volatile @Nullable String failure;
 
-    // The rest belongs to the event loop.
+    // Confined to the event loop.
     private boolean closed;
     private @Nullable Channel readyChannel;
     private @Nullable Handler activeHandler;
@@ -97,12 +97,12 @@ public final class LinkClient implements AutoCloseable {
     private boolean mismatchLogged;
 
     /**
-     * Doesn't connect yet.
+     * Creates a client without connecting.
      *
-     * @param remote where the other end listens
-     * @param peerLabel the other end, for people: "master", or which agent
+     * @param remote the peer's address
+     * @param peerLabel the peer's name in messages: "master", or a specific agent
      * @param tls null for an unencrypted link
-     * @param verifier verifies the identity of the other end; used only with TLS
+     * @param verifier verifies the peer's identity; used only with TLS
      * @param links shared by all clients of the process
      */
     public LinkClient(
@@ -126,35 +126,38 @@ public final class LinkClient implements AutoCloseable {
         this.throttle = new InboundThrottle(settings, ticker);
     }
 
-    /** Begins to connect, and goes on until {@link #close}. Call it once. */
+    /** Connects, and keeps reconnecting until {@link #close}. Call once. */
     public void start() {
         loop.execute(this::connect);
     }
 
-    /** Where this link leads. */
+    /** The peer's address. */
     public HostPort remote() {
         return remote;
     }
 
-    /** True while the other end is there: it has sent a frame on the present connection. */
+    /** Whether the peer has sent a frame on the current connection. */
     public boolean connected() {
         return connected;
     }
 
-    /** Why the link isn't connected, a sentence for an operator; null while it is connected, and before the first failure. */
+    /** Why the link is down, for an operator; null while it is connected and before the first failure. */
     public @Nullable String failure() {
         return failure;
     }
 
     /**
-     * Sends at once where the link is up. Otherwise the heartbeat waits, a newer one replaces it, and it goes out as
-     * the first thing once the link is up, unless it is older than dead-millis by then.
+     * Sends immediately if the link is up. Otherwise the latest heartbeat is kept and sent first on reconnect, unless
+     * it is older than {@code deadMillis} by then.
      */
     public void send(Heartbeat heartbeat) {
         sendToAll(List.of(this), heartbeat);
     }
 
-    /** Sends a heartbeat on each of these links, as {@link #send(Heartbeat)} does. The links share one clock; the frame is made once. */
+    /**
+     * Sends a heartbeat on each link, as {@link #send(Heartbeat)} does. The links share one clock; the frame is encoded
+     * once.
+     */
     public static void sendToAll(Collection<LinkClient> masters, Heartbeat heartbeat) {
         sendToAll(masters, () -> MessageEncoder.frame(heartbeat), heartbeat);
     }
@@ -179,7 +182,7 @@ public final class LinkClient implements AutoCloseable {
         }
     }
 
-    /** Gives up the connection for good. The listener may still hear {@code disconnected}. */
+    /** Closes the link permanently. The listener may still receive {@code onDisconnected}. */
     @Override
     public void close() {
         Frames.execute(loop, () -> {
@@ -191,7 +194,7 @@ public final class LinkClient implements AutoCloseable {
     }
 
     private @Nullable LinkFrame frame(OutgoingMessage outgoing) {
-        // What an agent that stood still said before must not be heard as if it were said now.
+        // Drop a message queued before the agent stalled, so that it is not mistaken for current state.
         long ageNanos = ticker.nanos() - outgoing.queuedNanos;
         Handler connection = activeHandler;
         return connection == null || ageNanos > TimeUnit.MILLISECONDS.toNanos(settings.deadMillis())
@@ -200,7 +203,7 @@ public final class LinkClient implements AutoCloseable {
     }
 
     private void flush() {
-        // A write that fails at once closes the channel, and then there is none any more.
+        // A write that fails immediately closes the channel and clears the field.
         Channel current = readyChannel;
         if (current != null) {
             mailbox.flush(current);
@@ -225,7 +228,7 @@ public final class LinkClient implements AutoCloseable {
             resolving = true;
             linkLoop.resolvers().execute(() -> resolve(addressKnown));
         }
-        // The last known address will do while the name server doesn't answer.
+        // Use the last known address while the DNS server is unresponsive.
         if (address != null) {
             connect(address);
         }
@@ -279,9 +282,8 @@ public final class LinkClient implements AutoCloseable {
                 })
                 .connect(new InetSocketAddress(target, remote.port()), linkLoop.localAddress());
         channel = connectFuture.channel();
-        // The only end of every attempt: a channel that never connected doesn't become inactive, it only closes. By
-        // then
-        // the connect's own result is known, though its listeners may not have been called yet.
+        // Every attempt ends here: a channel that never connected closes without becoming inactive. The connect result
+        // is already set, although its listeners may not have run yet.
         channel.closeFuture().addListener(done -> {
             Throwable cause = connectFuture.cause();
             if (cause != null) {
@@ -305,7 +307,7 @@ public final class LinkClient implements AutoCloseable {
         failure = "link to " + peerLabel + " " + remote + ": " + reason
                 + (versionMismatch ? "" : " (must be a running process that this machine reaches)");
         if (!closed) {
-            // Half of it by chance, so that the agents of a master that came back don't all arrive at once.
+            // Add jitter, so that the agents of a restarted master do not all reconnect at once.
             int delay = backoffMillis / 2 + ThreadLocalRandom.current().nextInt(backoffMillis / 2 + 1);
             backoffMillis = Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS);
             var unused = loop.schedule(() -> connect(), delay, TimeUnit.MILLISECONDS);
@@ -319,10 +321,10 @@ public final class LinkClient implements AutoCloseable {
         private @Nullable String reason;
         private int idleTicks;
 
-        /** The heartbeat that was last sent whole. */
+        /** The last full heartbeat sent. */
         private @Nullable Heartbeat baseHeartbeat;
 
-        /** The answer that last came whole. */
+        /** The last full response received. */
         private @Nullable HeartbeatResponse baseResponse;
 
         private boolean established;
@@ -376,19 +378,21 @@ public final class LinkClient implements AutoCloseable {
             flush();
         }
 
-        /** Schedules the next tick. All masters' ticks fall on the same moments, so that the thread wakes up once for all of them. */
+        /**
+         * Schedules the next tick. The ticks of all links are aligned, so that the thread wakes once for all of them.
+         */
         private void scheduleTick(ChannelHandlerContext context) {
             long interval = TimeUnit.MILLISECONDS.toNanos(settings.pingMillis());
             long delay = interval - Math.floorMod(ticker.nanos(), interval);
-            // A tick that comes a little early isn't followed by the same one again.
+            // Do not repeat a tick that fired slightly early.
             var unused = context.executor()
                     .schedule(
                             () -> tick(context), delay < interval / 4 ? delay + interval : delay, TimeUnit.NANOSECONDS);
         }
 
         /**
-         * Measures the master's silence in ticks, not time. After a pause of this process (or a suspended machine) the clock would blame
-         * the master, although this process didn't listen.
+         * Measures the master's idle time in ticks. A clock would count a pause of this process, or a suspended
+         * machine, against the master.
          */
         private void tick(ChannelHandlerContext context) {
             if (!context.channel().isActive()) {
@@ -407,7 +411,7 @@ public final class LinkClient implements AutoCloseable {
             scheduleTick(context);
         }
 
-        /** The frame of a message on this connection: a brief one if the master knows all but its figures. */
+        /** Encodes a message for this connection, as a delta if only the progress values have changed. */
         private LinkFrame frame(OutgoingMessage outgoing) {
             Heartbeat heartbeat = outgoing.heartbeat;
             LinkFrame delta =
@@ -419,7 +423,9 @@ public final class LinkClient implements AutoCloseable {
             return outgoing.frame();
         }
 
-        /** True if the frame is to be read. Drops frames that came in with the end of the handshake of a peer with the wrong identity. */
+        /**
+         * Whether the frame should be parsed. Drops frames that arrived with the end of a rejected peer's handshake.
+         */
         boolean admit(ChannelHandlerContext context, int bytes) {
             boolean admitted = !rejected
                     && throttle.admit(
@@ -430,7 +436,7 @@ public final class LinkClient implements AutoCloseable {
                                     peerLabel,
                                     remote,
                                     settings.framesPerSecond()));
-            // A frame that is dropped may be the basis of the next.
+            // A dropped frame may be the base of the next delta.
             baseResponse = admitted ? baseResponse : null;
             return admitted;
         }
@@ -496,7 +502,9 @@ public final class LinkClient implements AutoCloseable {
             var unused = context.close();
         }
 
-        /** Notes why the connection ends. The first reason counts: failures while the connection is being closed only follow from it. */
+        /**
+         * Records why the connection is closing. Keeps the first reason, because later failures are its consequences.
+         */
         private void recordReason(String message) {
             if (reason == null) {
                 reason = message;
@@ -504,8 +512,8 @@ public final class LinkClient implements AutoCloseable {
         }
 
         /**
-         * Reports the end of the connection. A master that refuses an agent says so before it closes, but the kernel may drop that message
-         * with the connection. In TLS 1.3 the agent believes for a moment that its certificate was accepted.
+         * Reports the closed connection. A master sends an alert before it closes a rejected agent's connection, but
+         * the kernel may discard it. In TLS 1.3 the handshake briefly appears successful to that agent.
          */
         private void onClosed() {
             String message = reason == null ? "the other end closed the connection" : reason;

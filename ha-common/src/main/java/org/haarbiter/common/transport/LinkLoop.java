@@ -20,7 +20,7 @@ public final class LinkLoop implements AutoCloseable {
 
     private final EventLoopGroup group =
             new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("agent-loop", true), NioIoHandler.newFactory());
-    /** The threads for name look-ups. A look-up can hang for many seconds, and must not hold up the other masters' connections. */
+    /** DNS lookups can hang for many seconds and must not delay the connections to other masters. */
     private final ThreadPoolExecutor resolvers = new ThreadPoolExecutor(
             RESOLVER_THREADS,
             RESOLVER_THREADS,
@@ -31,18 +31,21 @@ public final class LinkLoop implements AutoCloseable {
 
     private final @Nullable InetSocketAddress localAddress;
 
-    /** Starts no thread before the first client does. */
+    /** Creates a loop whose thread starts with the first client. */
     public LinkLoop() {
         this(null);
     }
 
-    /** Creates a loop whose connections come from this local address, unless it is null. Starts no thread before the first client does. */
+    /**
+     * Creates a loop whose connections use this local address, unless it is null. Its thread starts with the first
+     * client.
+     */
     public LinkLoop(@Nullable InetAddress localAddress) {
         this.localAddress = localAddress == null ? null : new InetSocketAddress(localAddress, 0);
         resolvers.allowCoreThreadTimeOut(true);
     }
 
-    /** The thread. Nothing that blocks may run there: the links to all masters wait meanwhile. */
+    /** The event loop. A blocking task would stall the links to all masters. */
     public EventExecutor executor() {
         return group.next();
     }
@@ -57,7 +60,7 @@ public final class LinkLoop implements AutoCloseable {
         return group;
     }
 
-    /** The executor for name look-ups. Each client has at most one look-up under way, which bounds the queue. */
+    /** The executor for DNS lookups. Each client has at most one lookup in flight, which bounds the queue. */
     ThreadPoolExecutor resolvers() {
         return resolvers;
     }
@@ -67,7 +70,7 @@ public final class LinkLoop implements AutoCloseable {
         return Allocator.UNPOOLED;
     }
 
-    /** Ends the threads; returns when that is done. */
+    /** Stops the threads and waits for the event loop to terminate. */
     @Override
     public void close() {
         resolvers.shutdownNow();

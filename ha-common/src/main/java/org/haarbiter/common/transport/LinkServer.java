@@ -41,25 +41,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The accepting end of the link, at a master and at an agent: accepts agents. A peer that breaks the rules is closed, and named in one warning a minute.
- * {@link #start} and {@link #close} are for one thread.
+ * Accepts link connections from agents, on a master or an agent. A peer that violates the protocol is disconnected and
+ * logged at most once a minute. Call {@link #start} and {@link #close} from one thread.
  */
 public final class LinkServer implements AutoCloseable {
     /**
-     * The most connections with one certificate. An agent has one connection, and its lost ones linger for a moment. The agents of a
-     * cluster's nodes may share a certificate.
+     * The maximum number of connections per certificate. An agent has one, but lost ones linger briefly, and the agents
+     * of a cluster's nodes may share a certificate.
      */
     private static final int MAX_PER_CERTIFICATE = 64;
 
     private static final Logger LOG = LoggerFactory.getLogger(LinkServer.class);
     private static final int BACKLOG = 4096;
 
-    /** The number of connections from which on a thread rests between two rounds. */
+    /** With this many connections or more, a thread pauses between read batches. */
     private static final int BATCHING_THRESHOLD = 200;
 
     private static final long BATCH_DELAY_NANOS = 5_000_000;
 
-    /** The rest while a whole heartbeat came less than {@link #RECENT_CHANGE_NANOS} ago. */
+    /** The pause while the last full heartbeat is less than {@link #RECENT_CHANGE_NANOS} old. */
     private static final long SHORT_BATCH_DELAY_NANOS = 500_000;
 
     private static final long RECENT_CHANGE_NANOS = 100_000_000;
@@ -76,21 +76,21 @@ public final class LinkServer implements AutoCloseable {
 
     private final LruMap<CertificateNames, InboundThrottle> throttles;
 
-    /** The end of the reading round of each thread. */
+    /** Each thread's end-of-batch task. */
     private final ThreadLocal<BatchEnd> batchEnds = ThreadLocal.withInitial(BatchEnd::new);
 
-    /** The check of which peers may speak here at all. */
+    /** Decides which peers may connect. */
     private final PeerVerifier verifier;
 
     private final Map<CertificateNames, Integer> countByCertificate = new ConcurrentHashMap<>();
     private volatile @Nullable Channel serverChannel;
 
     /**
-     * Doesn't bind yet.
+     * Creates a server without binding.
      *
-     * @param bindAddress where to listen
-     * @param tls null for an unencrypted link, where the network alone says who is an agent; otherwise an agent is heard only
-     *     for the member that its certificate names
+     * @param bindAddress the listen address
+     * @param tls null for an unencrypted link, which trusts the network; otherwise an agent may report only for the
+     *     member that its certificate identifies
      * @param threads event-loop threads, 1 or more
      */
     public LinkServer(
@@ -115,7 +115,7 @@ public final class LinkServer implements AutoCloseable {
                 : names -> tls.rules().anyClusterAgent().verify(names);
     }
 
-    /** Creates a server that shares the thread of an agent's links. That thread is closed after this server. Doesn't bind yet. */
+    /** Creates an unbound server on the event loop of an agent's links. Close this server before that loop. */
     public LinkServer(
             HostPort bindAddress,
             @Nullable TlsContext tls,
@@ -143,9 +143,9 @@ public final class LinkServer implements AutoCloseable {
     }
 
     /**
-     * Begins to accept.
+     * Binds and starts accepting.
      *
-     * @throws IOException naming the address, where it can't be bound
+     * @throws IOException if the address cannot be bound; the message includes it
      */
     public void start() throws IOException {
         ChannelFuture bindFuture = acceptor.newBootstrap(eventLoops, this::accept)
@@ -163,32 +163,35 @@ public final class LinkServer implements AutoCloseable {
         serverChannel = bindFuture.channel();
     }
 
-    /** The port's refusals, for metrics. */
+    /** The connection limits, whose rejections are exported as metrics. */
     public ConnectionLimits limits() {
         return acceptor.limits();
     }
 
-    /** Marks the address of a legitimate agent as known: strangers elsewhere can't keep that agent from connecting. */
+    /**
+     * Marks a legitimate agent's address as known, so that unauthenticated clients elsewhere cannot lock that agent
+     * out.
+     */
     public void addKnownAddress(InetAddress address) {
         acceptor.addKnownAddress(address);
     }
 
-    /** The executor that does the work of handshakes. */
+    /** The executor for TLS handshakes. */
     Executor handshakeExecutor(Channel channel) {
         return acceptor.handshakeExecutor(channel);
     }
 
-    /** How many agents are connected, TLS handshakes included. */
+    /** The number of connections, including those in the TLS handshake. */
     public int connections() {
         return acceptor.limits().connections();
     }
 
-    /** Closes all connections and frees the port; returns when that is done. */
+    /** Closes all connections and the port, and waits for completion. */
     @Override
     public void close() {
         Channel channel = serverChannel;
         if (channel != null) {
-            // First, by itself: a connection that is accepted while its thread ends can keep the port from being freed.
+            // Close the listener first: a connection accepted during event loop shutdown can keep the port bound.
             channel.close().awaitUninterruptibly();
         }
         if (ownsEventLoops) {
@@ -215,8 +218,8 @@ public final class LinkServer implements AutoCloseable {
     }
 
     /**
-     * Counts a connection; false if its certificate has too many. Without this limit one stolen key could take all connections, each
-     * with a full burst of heartbeats.
+     * Counts a connection; returns false if its certificate has too many. Otherwise one stolen key could occupy all
+     * connections, each with a full burst of heartbeats.
      */
     private boolean tryAcquire(CertificateNames names, Channel channel) {
         boolean withinLimit = countByCertificate.merge(names, 1, Integer::sum) <= MAX_PER_CERTIFICATE;
@@ -227,8 +230,8 @@ public final class LinkServer implements AutoCloseable {
     }
 
     /**
-     * Runs after a thread has read all connections that had something. With many agents it then rests a moment, so that the next round
-     * finds several heartbeats. Waking a thread takes longer than reading a heartbeat does.
+     * Runs after a thread has read all ready connections. With many agents it then pauses briefly, so that the next
+     * batch has several heartbeats. Waking a thread costs more than reading a heartbeat.
      */
     private final class BatchEnd implements Runnable {
         private boolean scheduled;
@@ -241,7 +244,7 @@ public final class LinkServer implements AutoCloseable {
             }
         }
 
-        /** A whole heartbeat came: a switch may have begun, and each of its steps waits for a round. */
+        /** A full heartbeat may mean that a switch has begun, and each step of a switch waits for a batch. */
         void onFullHeartbeat() {
             lastChangeNanos = ticker.nanos();
         }
@@ -337,7 +340,9 @@ public final class LinkServer implements AutoCloseable {
             frameReceived = false;
         }
 
-        /** True if the frame is to be read. Drops frames that came in with the end of a handshake whose peer wasn't accepted. */
+        /**
+         * Whether the frame should be parsed. Drops frames that arrived with the end of a rejected peer's handshake.
+         */
         boolean admit(ChannelHandlerContext context, int bytes) {
             return connected
                     && agent.throttle()
@@ -356,8 +361,8 @@ public final class LinkServer implements AutoCloseable {
                 recordRejection(
                         ConnectionLimits.Reason.PROTOCOL,
                         FormatVersion.peerMismatch("the agent", frame.getFormatVersion()));
-                // The pong tells the agent this version. Closing now could discard it, so the agent or the idle timeout
-                // closes.
+                // The pong carries this version to the agent. Closing now could discard it, so leave that to the agent
+                // or the idle timeout.
                 sendPong(context);
                 return;
             }
@@ -371,7 +376,7 @@ public final class LinkServer implements AutoCloseable {
                     if (heartbeat != null) {
                         handleHeartbeat(context, heartbeat);
                     } else if (context.channel().isWritable()) {
-                        // Its basis was dropped, as one of too many frames.
+                        // Its base was dropped by the throttle.
                         Frames.send(context.channel(), MessageEncoder.baseMissing());
                     }
                 }
@@ -392,7 +397,7 @@ public final class LinkServer implements AutoCloseable {
         }
 
         private void sendPong(ChannelHandlerContext context) {
-            // A peer that pings and doesn't read gets no more pongs than fit.
+            // Do not buffer unbounded pongs for a peer that does not read.
             if (context.channel().isWritable()) {
                 Frames.send(context.channel(), MessageEncoder.pong());
             }

@@ -5,31 +5,34 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.protocol.WireException;
 
 /**
- * Receives a master's events from its agents, or an agent's from the other agents of its group. Called on event-loop threads.
- * One connection's calls come one after the other, {@link #onConnected} first and {@link #onDisconnected} last. Calls for different
- * connections may come at the same time. Must not block. An exception closes the connection.
+ * Receives link events from agents, on a master or on another agent of the group. Called on event-loop threads; must
+ * not block. The calls for one connection are sequential, from {@link #onConnected} to {@link #onDisconnected}; calls
+ * for different connections may be concurrent. An exception closes the connection.
  */
 public interface LinkServerListener {
-    /** An agent is there, and past the TLS handshake. */
+    /** Called when an agent has connected and completed any TLS handshake. */
     void onConnected(AgentConnection agent);
 
     /**
-     * Delivers a checked heartbeat. {@code arrivedNanos} is read from the server's ticker.
+     * Delivers a validated heartbeat. {@code arrivedNanos} comes from the server's ticker.
      *
-     * @throws WireException if this process is no master
+     * @throws WireException if this process is not a master
      */
     void onHeartbeat(AgentConnection connection, Heartbeat heartbeat, long arrivedNanos) throws WireException;
 
     /**
-     * Delivers an agent's checked request for a lease.
+     * Delivers a validated peer lease request.
      *
-     * @throws WireException if this process doesn't take such requests
+     * @throws WireException if this process does not accept such requests
      */
     void onRequest(AgentConnection connection, PeerLeaseRequest request) throws WireException;
 
-    /** The connection is gone; answers to it are dropped. */
+    /** Called when the connection is closed; further responses to it are dropped. */
     void onDisconnected(AgentConnection agent);
 
-    /** The thread has passed on all heartbeats that had come. Whoever collects them for another thread wakes that thread now. */
+    /**
+     * Called after the thread has delivered all available heartbeats. A listener that queues them should wake its
+     * consumer now.
+     */
     default void onBatchEnd() {}
 }

@@ -4,18 +4,18 @@ import org.haarbiter.common.protocol.WireLimits;
 import org.haarbiter.common.settings.Timing;
 
 /**
- * Limits of the link.
+ * The link's timeouts and limits.
  *
- * @param pingMillis an agent that has heard nothing of a master for so long pings it, in ms
- * @param deadMillis a master unheard for so long is given up and connected anew, in ms
- * @param connectMillis limit for a TCP connect and, again, for a TLS handshake, in ms
- * @param idleMillis a master closes a connection without a heartbeat for so long, in ms
- * @param maxConnections a master accepts at most so many agents
- * @param maxConnectionsPerAddress the most connections of one address
- * @param framesPerSecond the frame rate allowed for one certificate, or without TLS for one connection. Further frames beyond
- *     {@code frameBurst} are dropped, and the connection isn't read for a moment. A long frame counts as several
- * @param frameBurst the most frames that may come without a pause: an agent goes on sending while this process stands still
- * @param maxFrameBytes the longest frame that is read
+ * @param pingMillis an agent pings a master after this long without a frame from it, in ms
+ * @param deadMillis an agent reconnects after this long without a frame from a master, in ms
+ * @param connectMillis the timeout for a TCP connect, and again for a TLS handshake, in ms
+ * @param idleMillis a master closes a connection after this long without a heartbeat, in ms
+ * @param maxConnections the maximum number of agent connections
+ * @param maxConnectionsPerAddress the maximum number of connections from one address
+ * @param framesPerSecond the frame rate per certificate, or without TLS per connection. Excess frames beyond
+ *     {@code frameBurst} are dropped, and reading is paused briefly. A large frame counts as several
+ * @param frameBurst the maximum burst of frames; agents keep sending while this process is stalled
+ * @param maxFrameBytes the maximum frame size
  */
 public record LinkSettings(
         int pingMillis,
@@ -36,10 +36,13 @@ public record LinkSettings(
     /** The burst allowed between agent and master: a minute's heartbeats in the fast profile. */
     private static final int FRAME_BURST = 1_000;
 
-    /** The burst allowed between the agents of a group. They are silent while a master answers. */
+    /** The burst allowed between a group's agents, whose links are idle while a master responds. */
     private static final int PEER_FRAME_BURST = 100;
 
-    /** The settings for links between the agents of a group. These are mostly silent, and probed just enough to detect a dead connection. */
+    /**
+     * The settings for links between a group's agents. These are mostly idle, and are pinged just enough to detect a
+     * dead connection.
+     */
     public static LinkSettings forPeers(Timing timing) {
         return new LinkSettings(
                 4 * timing.heartbeatTimeoutMillis(),
@@ -53,17 +56,20 @@ public record LinkSettings(
                 WireLimits.MAX_PEER_FRAME_BYTES);
     }
 
-    /** The settings that fit the timing. Nothing waits for a dead master to be noticed: the other masters hear every heartbeat, too. */
+    /**
+     * Derives the settings from the timing. Detecting a dead master is not urgent, because all masters receive every
+     * heartbeat.
+     */
     public static LinkSettings of(Timing timing) {
-        // A few looks tell a dead master; each wakes the agent up.
+        // A few ticks suffice to detect a dead master, and each wakes the agent.
         int pingMillis = Math.max(timing.heartbeatIntervalMillis(), 2 * timing.heartbeatTimeoutMillis() / 3);
         return new LinkSettings(
                 pingMillis,
-                // The ping goes out at the second look, and a busy master has two more for its pong.
+                // The ping is sent on the second tick, which leaves a busy master two more for its pong.
                 4 * pingMillis,
-                // One lost SYN is sent again after a second.
+                // Allows for one SYN retransmission, which takes a second.
                 Math.max(1500, timing.heartbeatTimeoutMillis()),
-                // Long: the silence is judged by the leader's rules. This only frees what nobody uses any more.
+                // This only frees unused connections; the leader's rules detect unreachable members.
                 Math.max(10_000, 3 * timing.heartbeatTimeoutMillis()),
                 // 10,000 agents, and the lost connections of many of them.
                 16_000,

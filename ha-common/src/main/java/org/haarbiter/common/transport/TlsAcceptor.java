@@ -32,40 +32,43 @@ import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Accepts the connections of a TLS port that anybody can reach. Asking for a handshake costs nothing, but answering takes this
- * process a millisecond or more. So handshakes have a thread of their own, and strangers have little room. A stranger is a client
- * that hasn't proved its identity yet. An address from which a client has proved its identity is known from then on. Strangers
- * elsewhere don't take the room of known addresses. Bounded. For any thread.
+ * Accepts connections on a TLS port that is open to untrusted clients. A handshake is free to request but costs this
+ * process a millisecond or more, so handshakes run on a dedicated thread and unauthenticated connections are limited.
+ * An address becomes known once a client from it has authenticated. Known addresses have separate limits, which clients
+ * elsewhere cannot exhaust. Memory use is bounded. Thread-safe.
  */
 public final class TlsAcceptor implements AutoCloseable {
-    /** The number of handshakes that an unknown address may begin at once; the next constant is its rate per second from then on. */
+    /** The handshake burst allowed for an unknown address; the next constant is its sustained rate. */
     static final int UNKNOWN_BURST = 20;
 
     private static final int UNKNOWN_PER_SECOND = 10;
 
-    /** The number of handshakes that a known address may begin at once. Many agents may share one address, and all come back at once. */
+    /** The handshake burst allowed for a known address. Many agents may share one address and reconnect at once. */
     private static final int KNOWN_BURST = 2_000;
 
     private static final int KNOWN_PER_SECOND = 200;
     private static final int MAX_KNOWN_ADDRESSES = 10_000;
 
-    /** The most unproven connections from unknown addresses. The handshake thread can finish so many within one handshake's time limit. */
+    /**
+     * The limit on unauthenticated connections from unknown addresses: as many as the thread completes within one
+     * handshake timeout.
+     */
     private static final int MAX_PENDING_UNKNOWN = 64;
 
     /**
-     * The most unproven connections from known addresses. After a restart all agents come at once; an agent that is turned away comes
-     * again a moment later.
+     * The limit on unauthenticated connections from known addresses. After a restart all agents connect at once;
+     * rejected ones retry shortly.
      */
     private static final int MAX_PENDING_KNOWN = 256;
 
     private record PendingClient(String address, boolean known) {}
 
-    /** A piece of a handshake. Pieces from known addresses go first; otherwise the order of arrival counts. */
+    /** One step of a handshake. Known addresses have priority; otherwise the order is by arrival. */
     private record HandshakeTask(Channel channel, boolean known, long sequence, Runnable work)
             implements Runnable, Comparable<HandshakeTask> {
         @Override
         public void run() {
-            // Who asks and goes would otherwise keep others waiting for long after.
+            // Skip closed connections, or clients that connect and disconnect would delay others long afterwards.
             if (channel.isOpen()) {
                 work.run();
             }
@@ -89,19 +92,20 @@ public final class TlsAcceptor implements AutoCloseable {
     private final ThreadPoolExecutor handshakePool;
     private final AtomicLong handshakeSequence = new AtomicLong();
 
-    // The rest is guarded by this.
+    // Guarded by this.
     private final LinkedHashSet<String> knownAddresses = new LinkedHashSet<>();
     private final Map<Channel, PendingClient> pending = new HashMap<>();
     private final Map<String, Integer> pendingByAddress = new HashMap<>();
     private int pendingUnknown;
 
     /**
-     * Starts no thread yet.
+     * Creates an acceptor without starting a thread.
      *
-     * @param port the port's name in the log and in metrics
-     * @param maxConnections the most connections in all; a quarter of them may be strangers'
-     * @param maxPerAddress the most connections of one address
-     * @param tls false if no client proves its identity: connections are then only counted
+     * @param port the listener's name in logs and metrics
+     * @param maxConnections the maximum number of connections; up to a quarter may be unauthenticated ones from unknown
+     *     addresses
+     * @param maxPerAddress the maximum number of connections from one address
+     * @param tls false if clients do not authenticate; connections are then only counted
      */
     public TlsAcceptor(String port, int maxConnections, int maxPerAddress, boolean tls, Ticker ticker) {
         this.limits = new ConnectionLimits(port, maxConnections, maxPerAddress);
@@ -122,15 +126,15 @@ public final class TlsAcceptor implements AutoCloseable {
         handshakePool.allowCoreThreadTimeOut(true);
     }
 
-    /** The port's refusals, and its number of connections. */
+    /** The listener's rejection and connection counts. */
     public ConnectionLimits limits() {
         return limits;
     }
 
     /**
-     * Begins a server whose connections belong to {@code eventLoops} once they are let in.
+     * Creates a server bootstrap that hands admitted connections to {@code eventLoops}.
      *
-     * @param initializer gives each connection its handlers
+     * @param initializer adds the handlers of each connection
      */
     public ServerBootstrap newBootstrap(EventLoopGroup eventLoops, Consumer<SocketChannel> initializer) {
         return new ServerBootstrap()
@@ -156,22 +160,23 @@ public final class TlsAcceptor implements AutoCloseable {
                 });
     }
 
-    /** The executor for the handshake of an admitted connection. A handshake there keeps no other connection waiting. */
+    /** The executor for an admitted connection's handshake, which keeps it off the event loops. */
     public Executor handshakeExecutor(Channel channel) {
         boolean isKnown = isKnown(channel);
-        // One for all its pieces: of many handshakes the first are done first, and not all of them late.
+        // All steps share one sequence number, so that under load the earliest handshakes finish instead of all being
+        // late.
         long sequence = handshakeSequence.incrementAndGet();
         return work -> handshakePool.execute(new HandshakeTask(channel, isKnown, sequence, work));
     }
 
     /**
-     * Adds encryption to an admitted connection.
+     * Adds TLS to an admitted connection.
      *
-     * @param handler the TLS handler, whose work {@link #handshakePool} does
-     * @param timeoutMillis the time limit of the handshake, after which the connection is closed
+     * @param handler the TLS handler, whose tasks run on {@link #handshakePool}
+     * @param timeoutMillis the handshake timeout, after which the connection is closed
      */
     public void addTls(Channel channel, SslHandler handler, int timeoutMillis) {
-        // Its own limit would close the engine, see below.
+        // The handler's own timeout would close the engine; see HandshakeShield.
         handler.setHandshakeTimeoutMillis(0);
         HandshakeShield shield = new HandshakeShield();
         channel.pipeline().addLast(shield, handler);
@@ -189,8 +194,8 @@ public final class TlsAcceptor implements AutoCloseable {
     }
 
     /**
-     * Hides the end of the connection from the TLS handler until the handshake is done. The TLS handler would close its engine, which
-     * blocks while the handshake is worked on. The heartbeats of other connections would then wait too.
+     * Hides a disconnect from the TLS handler until the handshake completes. The handler would close its engine, which
+     * blocks while a handshake task runs and would delay the heartbeats of other connections.
      */
     private final class HandshakeShield extends ChannelInboundHandlerAdapter {
         private @Nullable ChannelHandlerContext context;
@@ -212,7 +217,7 @@ public final class TlsAcceptor implements AutoCloseable {
 
         @Override
         public void channelInactive(ChannelHandlerContext ctx) {
-            // All handlers are removed next, which ends them as well.
+            // All handlers are removed next, which also releases them.
         }
 
         @Override
@@ -226,7 +231,7 @@ public final class TlsAcceptor implements AutoCloseable {
         return client != null && client.known();
     }
 
-    /** Notes that the other end has proved its identity: it is no stranger any more, and its address is known. */
+    /** Records that the peer has authenticated: its connection is no longer pending, and its address is known. */
     public void onAuthenticated(Channel channel) {
         if (channel.remoteAddress() instanceof InetSocketAddress remote) {
             addKnownAddress(remote.getAddress());
@@ -234,9 +239,9 @@ public final class TlsAcceptor implements AutoCloseable {
         removePending(channel);
     }
 
-    /** Marks an address as known: a legitimate client is there. */
+    /** Marks the address of a legitimate client as known. */
     public synchronized void addKnownAddress(InetAddress address) {
-        // To the end, so that those that were quiet longest are the first to be forgotten.
+        // Move to the end, so that the least recently seen address is evicted first.
         knownAddresses.remove(address.getHostAddress());
         knownAddresses.add(address.getHostAddress());
         if (knownAddresses.size() > MAX_KNOWN_ADDRESSES) {
@@ -301,7 +306,7 @@ public final class TlsAcceptor implements AutoCloseable {
         }
     }
 
-    /** Ends the threads, after those of the connections. */
+    /** Stops the threads. Call after the connections' event loops have stopped. */
     @Override
     public void close() {
         acceptLoop.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();

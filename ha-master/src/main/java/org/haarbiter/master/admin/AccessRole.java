@@ -2,13 +2,18 @@ package org.haarbiter.master.admin;
 
 import java.util.Locale;
 
-/** A caller's rights at the admin port. Each role includes the rights of the roles before it. */
+/** A caller's role in the admin API. Each role includes the privileges of the roles before it. */
 public enum AccessRole {
-    /** Reads everything that the API shows, metrics included. */
+    /** Read-only access to the API, including metrics. */
     VIEWER("a viewer"),
-    /** Acts on existing groups and endpoints: switches, rebuilds, pauses, holds, acknowledges, repairs the DNS. */
+    /**
+     * Operates existing groups and endpoints: switches, rebuilds, pauses, overrides, acknowledgements and DNS repair.
+     */
     OPERATOR("an operator"),
-    /** Changes the inventory and its rules: masters, policies, classes, records, endpoints, expected and forgotten groups. */
+    /**
+     * Changes inventory and configuration: masters, policies, traffic classes, DNS records, endpoints, group
+     * registration and deletion.
+     */
     ADMIN("an admin");
 
     private final String withArticle;

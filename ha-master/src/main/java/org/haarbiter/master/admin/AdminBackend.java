@@ -18,45 +18,47 @@ import org.haarbiter.common.api.WhyView;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The calls that the admin API makes to a master. Thread-safe; no call blocks. Futures fail with an {@link AdminException}; any
- * other failure is a fault.
+ * The master operations behind the admin API. Thread-safe; no call blocks. Futures fail with an {@link AdminException};
+ * any other failure is a bug.
  *
- * <p>Only the leader knows leases and takes decisions, so views come from the leader. A master that doesn't lead fails with
- * {@link AdminException#notLeader}. If {@code local} is true, the master answers from its own knowledge instead. No other answer is
- * available while no leader can be elected.
+ * <p>Only the leader tracks leases and makes decisions, so views come from the leader, and other masters fail with
+ * {@link AdminException#notLeader}. If {@code local} is true, the master responds from its local state instead. That is
+ * the only response available while no leader can be elected.
  */
 public interface AdminBackend {
 
-    /** The fleet. */
+    /** Returns the fleet status. */
     CompletableFuture<StatusView> status(boolean local);
 
-    /** One group; fails with {@link AdminException.Kind#NOT_FOUND} where no agent and no entry named it. */
+    /**
+     * Returns one group; fails with {@link AdminException.Kind#NOT_FOUND} if no agent or log entry has mentioned it.
+     */
     CompletableFuture<GroupView> group(String name, boolean local);
 
     /** Each rule's verdict on one group; fails as {@link #group} does. */
     CompletableFuture<WhyView> explain(String name, boolean local);
 
-    /** The plan of a switch that would start now; fails as {@link #group} does, and if the group isn't adopted. */
+    /** Plans a switch as if it started now; fails as {@link #group} does, and if the group is not adopted. */
     CompletableFuture<PlanView> plan(PlanQuery query);
 
-    /** One data centre; fails with {@link AdminException.Kind#NOT_FOUND} where no member is in one of that name. */
+    /** Returns one site; fails with {@link AdminException.Kind#NOT_FOUND} if the site has no members. */
     CompletableFuture<SiteView> site(String name, boolean local);
 
     /**
-     * The DNS names of the groups.
+     * Returns the DNS records of the groups.
      *
      * @param group the only group to show; null for all. Fails as {@link #group} does
-     * @param verifyNow whether every authoritative server is asked first
+     * @param verifyNow whether to query every authoritative server first
      */
     CompletableFuture<DnsView> dns(@Nullable String group, boolean verifyNow, boolean local);
 
-    /** All groups of endpoints. */
+    /** Returns all endpoint groups. */
     CompletableFuture<EndpointsView> endpoints(boolean local);
 
-    /** One group of endpoints; fails with {@link AdminException.Kind#NOT_FOUND} if there is none of that name. */
+    /** Returns one endpoint group; fails with {@link AdminException.Kind#NOT_FOUND} if it does not exist. */
     CompletableFuture<EndpointGroupView> endpointGroup(String name, boolean local);
 
-    /** The switch log. */
+    /** Queries the audit log. */
     CompletableFuture<AuditLogView> auditLog(LogQuery query, boolean local);
 
     /**
@@ -72,43 +74,49 @@ public interface AdminBackend {
     /** The masters. */
     CompletableFuture<MastersView> masters(boolean local);
 
-    /** A consistent copy of the replicated state. Unless {@code local} is true, it has every entry that was committed before the call. */
+    /**
+     * Returns a consistent backup of the replicated state. Unless {@code local} is true, it includes every entry
+     * committed before the call.
+     */
     CompletableFuture<Backup> backup(boolean local);
 
     /**
-     * Carries out a manual act. The request is well-formed: it has a known action, a reason, a caller, and a group or member if the
-     * action needs them.
+     * Executes an operator command. The command must be well-formed: it has a known action, a reason, an actor, and a
+     * group or member if the action requires one.
      *
-     * @return a future that completes once the act is committed, or refused with a sentence
+     * @return a future that completes once the command is committed or rejected with a message
      */
     CompletableFuture<CommandResult> execute(AdminCommand command);
 
-    /** The answer that an act would get now. Nothing changes. Fails as a bad request for acts that the decision thread doesn't judge. */
+    /**
+     * Validates a command without executing it. Fails as a bad request for commands that the decision thread does not
+     * validate.
+     */
     CompletableFuture<CommandResult> validate(AdminCommand command);
 
-    /** Whether this master leads, as far as it knows. Returns at once. */
+    /** Returns whether this master considers itself the leader. Does not block. */
     boolean isLeader();
 
     /**
      * The switch to plan.
      *
-     * @param failover whether the primary is replaced as if it were lost, even if it is well
-     * @param target the member that is to take over; null for the best
+     * @param failover whether to replace the primary as if it had failed, even if it is healthy
+     * @param target the member to promote; null for the best candidate
      */
     record PlanQuery(
             String group, boolean failover, @Nullable String target) {}
 
     /**
-     * A filter for the switch log.
+     * A filter for the audit log.
      *
      * @param group the only group to show; null for all
      * @param epoch only the switch of this epoch; 0 for all
      * @param limit the maximum number of switches, and also of other events, 1 to 1000
-     * @param sinceMillis only switches that began, and other events that happened, at this time or later; 0 for all
+     * @param sinceMillis only switches and events that began at this time or later; 0 for all
      * @param afterIndex only entries after this index; 0 for all
      * @param untilMillis only switches and events that began at this time or earlier; {@code Long.MAX_VALUE} for all
-     * @param kind only switches or other events of this kind; null for all
-     * @param actor only switches and events by a rule or operator whose name contains this word; null for all
+     * @param kind only switches and events of this kind; null for all
+     * @param actor only switches and events by a rule or operator whose name contains this string; null for all
      * @param member only switches and events about this member; null for all
      */
     record LogQuery(

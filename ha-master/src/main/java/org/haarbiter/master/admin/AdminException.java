@@ -3,30 +3,30 @@ package org.haarbiter.master.admin;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
-/** A request that can't be answered, with the sentence that the caller reads. */
+/** A failed admin request. The message is returned to the caller. */
 public final class AdminException extends Exception {
 
-    /** The kinds, each with its word in the API and its HTTP status. */
+    /** The error kinds, each with its API label and HTTP status. */
     public enum Kind {
-        /** The request itself is wrong. */
+        /** The request is invalid. */
         BAD_REQUEST("bad-request", 400),
-        /** The caller isn't known. */
+        /** The caller is not authenticated. */
         UNAUTHENTICATED("unauthenticated", 401),
-        /** The caller is known, but may not make this request. */
+        /** The caller is authenticated, but not authorized for this request. */
         FORBIDDEN("forbidden", 403),
         /** No such group, member or master. */
         NOT_FOUND("not-found", 404),
-        /** This address asks too often. */
+        /** The client address has exceeded its rate limit. */
         TOO_MANY_REQUESTS("too-many-requests", 429),
-        /** Another master leads, and its address is known. */
+        /** Another master is the leader, and its address is known. */
         NOT_LEADER("not-leader", 307),
-        /** There is no leader now, or it isn't known. */
+        /** There is no known leader. */
         NO_LEADER("no-leader", 503),
-        /** The master has more to do than it can; ask again. */
+        /** The master is overloaded; the caller should retry. */
         OVERLOADED("overloaded", 503),
-        /** No answer in time; a command may yet be carried out. */
+        /** The request timed out; a command may still be executed. */
         TIMEOUT("timeout", 504),
-        /** A mistake in the arbiter. */
+        /** A bug in the arbiter. */
         INTERNAL_ERROR("internal-error", 500);
 
         private final String label;
@@ -57,7 +57,7 @@ public final class AdminException extends Exception {
         this.leader = leader;
     }
 
-    /** Creates an exception of a kind that names no leader. */
+    /** Creates an exception without a leader address. */
     public AdminException(Kind kind, String message) {
         this(kind, message, null, null);
     }
@@ -78,9 +78,9 @@ public final class AdminException extends Exception {
     }
 
     /**
-     * The exception for a master that doesn't lead.
+     * The exception for a master that is not the leader.
      *
-     * @param leaderAdmin the address of the leader's admin API; null if there is no leader, or its address isn't known
+     * @param leaderAdmin the address of the leader's admin API; null if there is no leader or its address is unknown
      */
     public static AdminException notLeader(@Nullable HostPort leaderAdmin) {
         return leaderAdmin == null

@@ -54,22 +54,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The admin API over HTTP. {@code GET /} lists its paths. Answers are one JSON object each, in UTF-8; errors are an
- * {@link ErrorView}. A master that doesn't lead answers 307 with the leader's address in {@code Location} and in the body. If there
- * is no leader, the master answers 503, or, with {@code ?local=true}, from its own knowledge.
+ * The HTTP admin API. {@code GET /} lists its paths. Each response is one JSON object in UTF-8; errors are an
+ * {@link ErrorView}. A follower returns 307 with the leader's address in {@code Location} and in the body. Without a
+ * leader, a master returns 503 or, with {@code ?local=true}, its local state.
  *
- * <p>With TLS the server speaks HTTPS. It asks for a certificate without requiring one, since a token does as well. {@link Authorizer}
- * decides what each caller may do; {@code /health} and {@code /leader} are for everybody. Requests that a foreign page can make a
- * browser send are refused. Commands need the header {@code X-HA-Arbiter: 1}, and an {@code Origin} must be this port's own, which
- * serves {@link ConsoleFiles}.
+ * <p>With TLS, a client certificate is requested but optional, because a client may use a token instead.
+ * {@link Authorizer} decides what each caller may do; {@code /health} and {@code /leader} need no authentication.
+ * Cross-site requests from a browser are rejected: commands require the header {@code X-HA-Arbiter: 1}, and an
+ * {@code Origin} must match this listener, which serves {@link ConsoleFiles}.
  */
 public final class AdminServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AdminServer.class);
 
-    /** The header without which no command is taken. */
+    /** The header that every command request must carry. */
     public static final String COMMAND_HEADER = "X-HA-Arbiter";
 
-    /** The header that tells a page the version of the console that this master serves. */
+    /** The response header with the console version that this master serves. */
     private static final String CONSOLE_HEADER = "X-HA-Console";
 
     static final String STATUS_PATH = "/v1/status";
@@ -87,17 +87,20 @@ public final class AdminServer implements AutoCloseable {
 
     private static final Pattern COOKIE_VALUE = Pattern.compile("[A-Za-z0-9+/=._~-]{0,500}");
 
-    /** The limit of concurrent requests for the switch log. An answer with the whole log takes some MB while it is written. */
+    /**
+     * The maximum number of concurrent audit log queries. A response with the full log uses several MB while it is
+     * written.
+     */
     private static final int MAX_LOG_QUERIES = 8;
 
     private static final long LOG_QUERY_WAIT_MILLIS = 2_000;
 
-    /** The burst limit of requests from one address. It allows for many runs of hactl watch, and a Prometheus beside them. */
+    /** The request burst limit per client address. It allows for many instances of hactl watch plus Prometheus. */
     private static final int REQUEST_BURST = 1_000;
 
     private static final int REQUESTS_PER_SECOND = 200;
 
-    /** The number of requests that are answered at the same time. */
+    /** The maximum number of requests handled concurrently. */
     private static final int THREADS = 64;
 
     private static final String JSON = "application/json; charset=utf-8";
@@ -128,7 +131,7 @@ public final class AdminServer implements AutoCloseable {
             Map.entry("GET /health", "200 while this master's decision thread answers"),
             Map.entry("GET /leader", "200 on the leader, 503 elsewhere")));
 
-    /** The role that each action requires, by the action's word. */
+    /** The required role, by action name. */
     public static SortedMap<String, AccessRole> requiredRoles() {
         TreeMap<String, AccessRole> roles = new TreeMap<>();
         AdminCommandBinder.typesByAction().forEach((action, kind) -> roles.put(action, requiredRole(kind)));
@@ -151,7 +154,7 @@ public final class AdminServer implements AutoCloseable {
     private final LeaderProxy leaderProxy;
     private final RemoteClusterClient remoteClusters;
 
-    /** The newest status that was sent, and its bytes. Guarded by this. */
+    /** The last status sent and its encoded response. Guarded by this. */
     private Map.@Nullable Entry<StatusView, CachedResponse> cachedStatus;
 
     private final ObjectMapper json = JsonMapper.builder()
@@ -159,11 +162,11 @@ public final class AdminServer implements AutoCloseable {
             .build();
 
     /**
-     * Listens at once.
+     * Creates the server and starts listening.
      *
      * @param address port 0 picks a free one, see {@link #listener}
      * @param tls null for plain text
-     * @throws IOException where the address can't be bound
+     * @throws IOException if the address cannot be bound
      */
     public AdminServer(
             InetSocketAddress address,
@@ -184,7 +187,7 @@ public final class AdminServer implements AutoCloseable {
                 "admin", address, tls, THREADS, request -> handle(request).with(CONSOLE_HEADER, console.version()));
     }
 
-    /** The port it listens on. */
+    /** The bound port. */
     public int port() {
         return listener.port();
     }
@@ -207,7 +210,10 @@ public final class AdminServer implements AutoCloseable {
         }
     }
 
-    /** Answers a request, or relays it to the leader if this master doesn't lead. A page may talk only to the master that served it. */
+    /**
+     * Handles a request or, on a follower, proxies it to the leader. The console can only connect to the master that
+     * served it.
+     */
     private Reply respondOrProxy(Request request) throws AdminException, IOException, InterruptedException {
         try {
             return route(request);
@@ -236,7 +242,7 @@ public final class AdminServer implements AutoCloseable {
         return request.remoteAddress().getAddress().getHostAddress();
     }
 
-    /** The port's limits with their refusals, for metrics. */
+    /** The listener's connection limits and rejection counts, for metrics. */
     public ConnectionLimits limits() {
         return listener.limits();
     }
@@ -421,7 +427,7 @@ public final class AdminServer implements AutoCloseable {
                 200, segments.size() == 3 ? await(backend.group(group, local)) : await(backend.explain(group, local)));
     }
 
-    /** Checks the Host header on a plain port. With TLS the browser itself finds that the certificate isn't the page's. */
+    /** Checks the Host header on a plain-text listener. With TLS the browser detects the certificate mismatch. */
     private void checkHost(Request request) throws AdminException {
         if (tls == null) {
             authorizer.checkHost(request.headers().get("Host"));
@@ -436,7 +442,7 @@ public final class AdminServer implements AutoCloseable {
         SSLSession session = request.session();
         if (session != null && tls != null) {
             names = CertificateNames.of(session);
-            // A connection may be older than what was changed since.
+            // The trust settings may have changed since the handshake.
             String rejection = tls.validationError(session);
             if (rejection != null) {
                 throw new AdminException(Kind.UNAUTHENTICATED, rejection);
@@ -509,7 +515,10 @@ public final class AdminServer implements AutoCloseable {
                 List.copyOf(consoleSettings.clusters().keySet()));
     }
 
-    /** Has the picture made while a browser loads the page. If that fails, the page's own question says why. */
+    /**
+     * Precomputes the status while the browser loads the console. On failure, the console's own request reports the
+     * error.
+     */
     private void prefetchStatus(Request request) {
         try {
             Authorizer.requireRole(authenticate(request), AccessRole.VIEWER, STATUS_PATH);
@@ -519,7 +528,7 @@ public final class AdminServer implements AutoCloseable {
         }
     }
 
-    /** The picture as it is sent, packed once for all callers. */
+    /** Returns the encoded status, which is cached for all callers. */
     private synchronized CachedResponse statusResponse(StatusView status) {
         Map.Entry<StatusView, CachedResponse> cached = cachedStatus;
         if (cached == null || !cached.getKey().equals(status)) {
@@ -533,7 +542,9 @@ public final class AdminServer implements AutoCloseable {
         return cached.getValue();
     }
 
-    /** The view of one master. Another master is asked only for a page, which can't go there by itself. */
+    /**
+     * Returns one master's view. Proxies to another master only for the console, which cannot connect to it directly.
+     */
     private Reply handleMaster(Request request, String name) throws AdminException, InterruptedException {
         MastersView localView = await(backend.masters(true));
         if (localView.respondingMaster().equals(name)) {
@@ -567,7 +578,7 @@ public final class AdminServer implements AutoCloseable {
                         Kind.BAD_REQUEST,
                         "a command that comes from another web page isn't taken, only from the console");
             }
-            // A foreign page whose name leads to this master for a moment.
+            // Protects against DNS rebinding.
             checkHost(request);
         }
         Authorizer.Caller caller = authenticate(request);
@@ -608,8 +619,8 @@ public final class AdminServer implements AutoCloseable {
     }
 
     /**
-     * The caller's name for the log. The authenticated name comes first. The name that the client claims is unproved, but may help to
-     * find a person.
+     * Returns the caller's name for the audit log. The authenticated name comes first. The name that the client claims
+     * is unverified, but may help to identify the operator.
      */
     private static String actorName(Authorizer.Caller caller, String claimedName) {
         if (caller.name() == null) {
@@ -624,7 +635,7 @@ public final class AdminServer implements AutoCloseable {
                         + ")";
     }
 
-    // The rest
+    // Other handlers and helpers
 
     private Reply handleMetrics() {
         return new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(metrics));
@@ -758,7 +769,7 @@ public final class AdminServer implements AutoCloseable {
         }
     }
 
-    /** Stops listening, and cuts off the answers in progress. */
+    /** Stops listening and aborts responses in progress. */
     @Override
     public void close() {
         listener.close();

@@ -13,9 +13,9 @@ import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.master.admin.AdminException.Kind;
 import org.jspecify.annotations.Nullable;
 
-/** The access rules of the admin port: they give each caller a role. Thread-safe. */
+/** Authenticates callers of the admin API and assigns their roles. Thread-safe. */
 public final class Authorizer {
-    /** The form of a caller's name in the switch log. */
+    /** The valid format of a caller's name in the audit log. */
     static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9@._:/+-]{0,99}");
 
     private static final String BEARER = "Bearer ";
@@ -24,7 +24,7 @@ public final class Authorizer {
     /**
      * The sender of a request.
      *
-     * @param name the name that a certificate or a token proves; null if no proof is given or needed
+     * @param name the name authenticated by a certificate or token; null without authentication
      * @param role the caller's role
      */
     public record Caller(@Nullable String name, AccessRole role) {}
@@ -55,11 +55,11 @@ public final class Authorizer {
     }
 
     /**
-     * Checks that a request for this host may be answered ({@link HostHeader}). The check is for requests over a plain port that need no
+     * Checks that the Host header is allowed ({@link HostHeader}). Applies to plain-text requests that need no
      * authentication.
      *
      * @param host the header, with or without a port; null if the request has none
-     * @throws AdminException if the host is foreign
+     * @throws AdminException if the host is not allowed
      */
     void checkHost(@Nullable String host) throws AdminException {
         String foreignHost = HostHeader.untrustedHost(host, allowedHosts);
@@ -72,23 +72,22 @@ public final class Authorizer {
     }
 
     /**
-     * Lets every caller that reaches the port do everything.
+     * Creates an authorizer that grants every caller full access.
      *
-     * @param allowedHosts the host names by which the port is reached, besides addresses
+     * @param allowedHosts the host names allowed in the Host header, in addition to IP addresses
      */
     public static Authorizer allowAll(Set<String> allowedHosts) {
         return new Authorizer(true, null, new TreeMap<>(), null, true, allowedHosts);
     }
 
     /**
-     * Creates access rules with the configured roles.
+     * Creates an authorizer with the configured roles.
      *
-     * @param rules the rules that recognize certificates of agents and masters, which have no role whatever else they name; null without
-     *     TLS
+     * @param rules identifies agent and master certificates, which never get a role; null without TLS
      * @param certificateRoles the roles, by a name in the certificate, or by {@code OU=} and a unit of its subject
      * @param tokens the token file; null if there is none
-     * @param anonymousMetrics whether metrics are for everybody
-     * @param allowedHosts the host names by which the port is reached, besides addresses
+     * @param anonymousMetrics whether metrics are served without authentication
+     * @param allowedHosts the host names allowed in the Host header, in addition to IP addresses
      */
     public static Authorizer of(
             @Nullable IdentityRules rules,
@@ -99,7 +98,7 @@ public final class Authorizer {
         return new Authorizer(false, rules, new TreeMap<>(certificateRoles), tokens, anonymousMetrics, allowedHosts);
     }
 
-    /** The role of this word; null where there is none. */
+    /** Returns the role with this label, or null if there is none. */
     public static @Nullable AccessRole parseRole(String label) {
         for (AccessRole role : AccessRole.values()) {
             if (role.label().equals(label.toLowerCase(Locale.ROOT))) {
@@ -114,7 +113,7 @@ public final class Authorizer {
         return allowAll;
     }
 
-    /** Whether metrics are for everybody. */
+    /** Whether metrics are served without authentication. */
     boolean anonymousMetrics() {
         return anonymousMetrics;
     }
@@ -125,11 +124,11 @@ public final class Authorizer {
     }
 
     /**
-     * Identifies the caller.
+     * Authenticates the caller.
      *
-     * @param names the names in the certificate that was shown
+     * @param names the names in the client certificate
      * @param authorization the request's Authorization header; null if it has none
-     * @throws AdminException if the caller isn't known
+     * @throws AdminException if the caller is unknown
      */
     Caller authenticate(CertificateNames names, @Nullable String authorization) throws AdminException {
         if (allowAll) {

@@ -16,7 +16,7 @@ import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
-/** Reckons from the switch log how long groups took no writes. Pure; for one report. */
+/** Computes write downtime per group from the audit log. Pure; one instance per report. */
 final class AvailabilityReport {
     private static final String MICROS_SUFFIX = "_micros";
     private static final int MAX_OUTAGES = 1_000;
@@ -59,7 +59,10 @@ final class AvailabilityReport {
         this.toMillis = toMillis;
     }
 
-    /** The event without its evidence, which is most of an entry; null if the report doesn't need the event at all. */
+    /**
+     * Returns the event without its evidence, which makes up most of an entry; null if the report does not need the
+     * event.
+     */
     static @Nullable AuditEvent stripEvidence(AuditEvent event) {
         if (SwitchStep.of(event) == null) {
             return null;
@@ -80,7 +83,8 @@ final class AvailabilityReport {
     /**
      * Computes the report.
      *
-     * @param events the events, oldest first; none that is {@link #stripEvidence} is missing since {@code fromMillis}
+     * @param events the events, oldest first; must include every event since {@code fromMillis} that
+     *     {@link #stripEvidence} retains
      * @param group the only group to report on; null for all
      * @param site counts only the time while the primary was in this site; null for all sites
      * @param fromMillis the period's start, wall clock in ms
@@ -115,7 +119,7 @@ final class AvailabilityReport {
         WriteOutage ongoing = null;
         TreeMap<Long, TreeMap<String, Double>> phasesByEpoch = new TreeMap<>();
         for (AuditEvent event : events) {
-            // Of a later entry of the same switch the same again.
+            // A later entry of the same switch repeats the durations, so key them by epoch.
             event.details().forEach((name, value) -> {
                 if (name.endsWith(MICROS_SUFFIX)) {
                     phasesByEpoch
@@ -159,11 +163,11 @@ final class AvailabilityReport {
                 }
                 case SWITCH_ABORTED -> candidate = "";
                 case DNS_PUBLISHED -> {
-                    // Only measured.
+                    // Only its phase durations are used.
                 }
             }
         }
-        // An adoption has some of a switch's phases, and nobody waits for them.
+        // An adoption records some switch phases, but no client waits for them.
         events.stream()
                 .filter(event -> SwitchStep.of(event) == SwitchStep.GROUP_ADOPTED)
                 .forEach(event -> phasesByEpoch.remove(event.epoch()));
@@ -192,7 +196,7 @@ final class AvailabilityReport {
     /**
      * Counts an outage.
      *
-     * @param startEvent null if the switch began before the period, whose events are the only ones read
+     * @param startEvent null if the switch began before the period; earlier events are not read
      * @param lastEpoch the epoch to report in that case
      */
     private void addOutage(

@@ -14,7 +14,7 @@ import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 
 /**
- * An answer that many callers get: packed once, and with a tag by which a caller that has it is spared the body.
+ * A response shared by many callers. It is compressed once and has an ETag for conditional requests.
  *
  * @param contentType the content type
  * @param etag the ETag, with its quotes

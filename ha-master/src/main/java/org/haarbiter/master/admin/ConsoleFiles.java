@@ -13,8 +13,8 @@ import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 
 /**
- * The console's files, packed once at the start. A path below {@code /console/} that names no file is a place in the page itself.
- * The files reveal nothing about the fleet, so anybody may fetch them. Thread-safe.
+ * The console's static files, compressed once at startup. A path below {@code /console/} that matches no file is a
+ * client-side route. The files reveal nothing about the fleet, so they need no authentication. Thread-safe.
  */
 final class ConsoleFiles {
     static final String ROOT = "/console/";
@@ -48,7 +48,10 @@ final class ConsoleFiles {
             "svg", "image/svg+xml",
             "js", "text/javascript; charset=utf-8");
 
-    /** The content security policy. It allows only this master's scripts, styles and pictures; texts are never taken for markup. */
+    /**
+     * The content security policy. It allows only this master's scripts, styles and images, and never lets text be
+     * parsed as markup.
+     */
     private static final String SECURITY_POLICY =
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self';"
                     + " connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none';"
@@ -65,7 +68,7 @@ final class ConsoleFiles {
                 files.values().stream().map(CachedResponse::etag).toList().hashCode());
     }
 
-    /** A word that changes with each change of the files. A page that is open offers a reload then. */
+    /** A hash of the files. An open console offers a reload when it changes. */
     String version() {
         return version;
     }
@@ -99,7 +102,7 @@ final class ConsoleFiles {
         }
     }
 
-    /** True if the path belongs to the console. The root path does too, if a browser asks for it. */
+    /** True if the path belongs to the console. This includes the root path when a browser requests it. */
     static boolean handles(String path, Request request) {
         String accepts = request.headers().get(HttpHeaderNames.ACCEPT);
         return path.startsWith(ROOT)
@@ -113,7 +116,7 @@ final class ConsoleFiles {
         }
         return Objects.requireNonNull(files.getOrDefault(path.substring(ROOT.length()), files.get(INDEX_PAGE)))
                 .toReply(request)
-                // A new version counts at once.
+                // A new version must take effect immediately.
                 .with(HttpHeaderNames.CACHE_CONTROL, "no-cache")
                 .with(HttpHeaderNames.CONTENT_SECURITY_POLICY, SECURITY_POLICY)
                 .with("Referrer-Policy", "no-referrer");

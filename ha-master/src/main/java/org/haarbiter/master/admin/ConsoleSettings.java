@@ -11,12 +11,12 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The section {@code console} of a master's settings.
+ * The {@code console} section of a master's settings.
  *
  * @param enabled false if the master serves no console
- * @param address the address under which people open the console, without a path; empty for each master's own
- * @param links the addresses of other tools by their titles, with {@code {group}}, {@code {member}} or {@code {site}} in them
- * @param clusters the other clusters whose groups the first page shows too: the admin addresses of their masters, by name
+ * @param address the console's public URL, without a path; empty to use each master's own address
+ * @param links URLs of other tools, by title; may contain {@code {group}}, {@code {member}} or {@code {site}}
+ * @param clusters the masters' admin addresses of other arbiter clusters to show on the overview page, by cluster name
  */
 public record ConsoleSettings(
         boolean enabled, String address, SortedMap<String, String> links, SortedMap<String, List<HostPort>> clusters) {
@@ -35,7 +35,7 @@ public record ConsoleSettings(
         clusters = Collections.unmodifiableSortedMap(new TreeMap<>(clusters));
     }
 
-    /** Reads the section, and notes each mistake there. */
+    /** Reads the section and records all errors in it. */
     public static ConsoleSettings read(SettingsSection section) {
         TreeMap<String, String> links = new TreeMap<>(section.stringMap("links"));
         links.forEach((title, link) -> section.check(
@@ -54,7 +54,7 @@ public record ConsoleSettings(
                 clusters);
     }
 
-    /** The host of the {@link #address}, in small letters; null if there is none. */
+    /** The host of the {@link #address}, in lower case; null if there is none. */
     public @Nullable String host() {
         return address.isEmpty()
                 ? null

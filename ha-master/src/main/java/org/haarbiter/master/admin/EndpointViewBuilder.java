@@ -18,7 +18,7 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointWeights;
 import org.jspecify.annotations.Nullable;
 
-/** Describes a group of endpoints for operators. Must be used on the arbiter's thread. */
+/** Builds the API view of an endpoint group. Must be used on the arbiter's thread. */
 final class EndpointViewBuilder {
     private final Arbiter arbiter;
     private final EndpointGroup group;
@@ -119,7 +119,7 @@ final class EndpointViewBuilder {
                 : null;
     }
 
-    /** The problems with the checking masters: too few of them report for a judgement, or they disagree. */
+    /** Returns problems with the health checks: too few masters report results for a majority, or they disagree. */
     private List<Problem> checkerProblems() {
         List<Problem> problems = new ArrayList<>();
         TreeMap<String, Integer> missingResults = new TreeMap<>();

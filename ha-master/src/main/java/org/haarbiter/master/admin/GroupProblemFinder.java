@@ -32,14 +32,14 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the problems of one group as a whole, merges them with those of its members, and derives the group's state. */
+/** Finds group-level problems, merges them with the members' problems, and derives the group's state. */
 final class GroupProblemFinder {
     /** A switch that has made no progress for this long counts as an outage. */
     private static final long STUCK_MILLIS = 10_000;
 
     /**
-     * The wait before replicas without an agent are reported. With its usual settings a Redis primary still counts a lost replica for
-     * half this time.
+     * The grace period before replicas without an agent are reported. With default settings, a Redis primary still
+     * counts a lost replica for half this time.
      */
     private static final long UNMANAGED_GRACE_MILLIS = 20_000;
 
@@ -83,7 +83,7 @@ final class GroupProblemFinder {
         findGroupProblems();
         members.forEach(this::addMemberProblems);
         if (masterInfo.masters().size() == 1) {
-            // The agent reaches the only voter, so the masters that it does not reach can never lead.
+            // The agent is connected to the only voter, so the masters that it cannot reach can never become leader.
             problems.replaceAll(problem ->
                     problem.code() == ProblemCode.MASTER_LINK_DOWN ? problem.withSeverity(Severity.INFO) : problem);
         }
@@ -117,7 +117,8 @@ final class GroupProblemFinder {
             problems.add(Remedy.run("To end the downtime", "downtime " + name + " " + member + " --end")
                     .problem(ProblemCode.MEMBER_IN_DOWNTIME, Severity.INFO, Problem.withPeriod(message))
                     .withSubject(member));
-            // They are expected, so they neither degrade the group nor raise an alert. A second writer never is.
+            // Problems during a downtime are expected, so they neither degrade the group nor raise an alert. Split
+            // brain is the exception.
             for (Problem problem : memberView.problems()) {
                 problems.add(problem.code() == ProblemCode.SPLIT_BRAIN ? problem : problem.withSeverity(Severity.INFO));
             }
@@ -222,7 +223,7 @@ final class GroupProblemFinder {
         if (blockedWrites != null) {
             problems.add(blockedWrites);
         } else if (adoptedGroup.durability() == Durability.LOSSLESS
-                // A group without any is an obstacle of the readiness.
+                // Zero required acks is already reported as a readiness blocker.
                 && adoptedGroup.requiredAcks() > 0
                 && adoptedGroup.requiredAcks() < adoptedGroup.desiredAcks()) {
             problems.add(Problem.warning(
@@ -258,7 +259,10 @@ final class GroupProblemFinder {
                                         : "."));
     }
 
-    /** Adds all obstacles of the readiness. Without a candidate it also adds the blockers that a replica's own problems omit. */
+    /**
+     * Adds all readiness blockers. Without a candidate it also adds the promotion blockers that a replica's own
+     * problems omit.
+     */
     private void findFailoverBlockers(Group adoptedGroup) {
         if (readiness == null) {
             return;
@@ -329,7 +333,7 @@ final class GroupProblemFinder {
                 replicas.known() ? addresses.size() : primaryReport.report().syncReplicas();
         TreeMap<String, HostPort> members = new TreeMap<>();
         adoptedGroup.replicas().forEach(replica -> members.put(replica.name(), replica.address()));
-        // One that takes a copy, or is about to join.
+        // Include replicas that are in a full resync or about to join.
         reports.forEach((member, lastReport) -> {
             if (adoptedGroup
                     .primaryMember()
@@ -344,7 +348,8 @@ final class GroupProblemFinder {
                     && observed.isFresh(member.getKey())
                     && !lastReport.report().receiving()
                     && Views.millis(snapshot.nowNanos() - lastReport.since().stateNanos()) >= UNMANAGED_GRACE_MILLIS;
-            // The primary may know a member by another address, so only a disconnected member explains no connection.
+            // The primary may see a member under another address, so assume that every member not known to be
+            // disconnected accounts for one connection.
             if (addresses.remove(member.getValue().toString()) || !disconnected) {
                 unmanaged--;
             }

@@ -7,30 +7,33 @@ import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.master.core.Arbiter;
 
 /**
- * The lines of the groups in the picture of the fleet. Reading a group runs every rule, which a large fleet can't afford each second. So
- * the line of a group that was well, and has had no news, is kept until {@link #refresh}. Its lag and its names are always those of now.
- * Confined to the arbiter's thread.
+ * Caches group summaries for the fleet status. Building a summary evaluates every rule, which a large fleet cannot
+ * afford every second. So the summary of a healthy, unchanged group is reused until {@link #refresh}. Its lag and DNS
+ * state are always current. Confined to the arbiter's thread.
  */
 public final class GroupSummaryCache {
-    /** How often the lines are to be renewed, in seconds. A problem that only positions or time bring about shows at most this late. */
+    /**
+     * The refresh interval, in seconds. A problem caused only by positions or elapsed time is reported at most this
+     * late.
+     */
     public static final int REFRESH_SECONDS = 10;
 
-    /** Up to this many groups, each is read for each picture. That takes about 30 ms. */
+    /** Up to this many groups, every summary is rebuilt for each status snapshot. That takes about 30 ms. */
     public static final int MAX_UNCACHED_GROUPS = 100;
 
-    /** A line that has missed two renewals isn't used. */
+    /** A summary that has missed two refreshes is not used. */
     private static final long MAX_AGE_NANOS = 3_000_000_000L * REFRESH_SECONDS;
 
     private record CachedSummary(GroupSummary summary, long builtNanos) {}
 
     private final Map<String, CachedSummary> healthyGroups = new HashMap<>();
 
-    /** True if lines are kept, and are to be renewed. Only a leader notices all news. */
+    /** True if summaries are cached and need refreshing. Only the leader observes every change. */
     public static boolean isEnabled(Arbiter arbiter) {
         return arbiter.isLeader() && arbiter.state().groups().size() > MAX_UNCACHED_GROUPS;
     }
 
-    /** The line of a group that the arbiter knows. */
+    /** Returns the summary of a known group. */
     public GroupSummary get(Arbiter arbiter, MasterInfo masterInfo, String group, long nowNanos, long timestampMillis) {
         CachedSummary cached = isEnabled(arbiter) ? healthyGroups.get(group) : null;
         GroupSummary reused = cached != null
@@ -41,7 +44,7 @@ public final class GroupSummaryCache {
         return reused == null ? refresh(arbiter, masterInfo, group, nowNanos, timestampMillis) : reused;
     }
 
-    /** Reads a group anew. */
+    /** Rebuilds a group's summary. */
     public GroupSummary refresh(
             Arbiter arbiter, MasterInfo masterInfo, String group, long nowNanos, long timestampMillis) {
         GroupSummary summary = new GroupViewBuilder(arbiter, masterInfo, group, nowNanos, timestampMillis).summary();
@@ -55,7 +58,7 @@ public final class GroupSummaryCache {
         return summary;
     }
 
-    /** Drops the lines of groups that were forgotten, or have moved. */
+    /** Evicts the summaries of groups that were deleted or moved. */
     public void evictUnknown(Arbiter arbiter) {
         healthyGroups.keySet().removeIf(group -> !arbiter.isKnownGroup(group));
     }

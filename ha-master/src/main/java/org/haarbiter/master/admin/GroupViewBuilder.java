@@ -113,9 +113,9 @@ final class GroupViewBuilder {
     }
 
     /**
-     * The line of a group that was well, and has had no news since, with the present lag and proof.
+     * Updates the cached summary of a healthy, unchanged group with its current lag and last successful switch.
      *
-     * @return null if the group must be read anew, since it may no longer be well
+     * @return null if the summary must be rebuilt because the group may no longer be healthy
      */
     static @Nullable GroupSummary reuseSummary(GroupSummary cached, Arbiter arbiter, MasterInfo masterInfo) {
         Group group = arbiter.state().group(cached.name());
@@ -238,7 +238,7 @@ final class GroupViewBuilder {
                 name, state.label(), summaryMessage(), guarantees.describe(), streamStats(), problems, null, rules);
     }
 
-    /** Each member's progress in applying the stream, and its counters. Only for groups whose members are fed by a stream. */
+    /** Each member's stream progress and counters. Only for stream-fed groups. */
     private List<String> streamStats() {
         List<String> messages = new ArrayList<>();
         reports.forEach((member, lastReport) -> {
@@ -343,7 +343,7 @@ final class GroupViewBuilder {
                 .toList();
     }
 
-    /** The state of a group's DNS names. */
+    /** The state of a group's DNS records. */
     static DnsNamesView dnsView(Group group, MasterInfo masterInfo) {
         DnsNamesView dnsStatus = masterInfo.zone().dnsStatus().apply(group.name());
         boolean published = group.dns().publishedEpoch() >= group.epoch();
@@ -357,7 +357,7 @@ final class GroupViewBuilder {
                     withTrafficClasses(group, dnsStatus.desired()),
                     dnsStatus.servers());
         }
-        // Only a leader publishes; what it once published, the log tells every master.
+        // Only the leader publishes; other masters know the published epoch from the log.
         return group.dns().publishedEpoch() == 0
                 ? DnsNamesView.none()
                 : new DnsNamesView(

@@ -120,7 +120,7 @@ final class GuaranteeDescriber {
                 + " write, and takes a shorter answer for unknown";
     }
 
-    /** How far each member that can be reached has applied the stream. */
+    /** Describes how far each reachable replica has applied the stream. */
     private String describeStreamLag() {
         StringBuilder text = new StringBuilder();
         for (Member replica : observed.reachableReplicas()) {
@@ -138,7 +138,7 @@ final class GuaranteeDescriber {
         return text.toString();
     }
 
-    /** Describes the followers whose lag is too large now. */
+    /** Describes the replicas that currently exceed the lag limits. */
     private String describeLaggingReplicas() {
         StringBuilder text = new StringBuilder();
         for (Member replica : observed.reachableReplicas()) {
@@ -152,8 +152,8 @@ final class GuaranteeDescriber {
     }
 
     /**
-     * Describes the group's protection if the primary's agent ends or stalls while its server runs on. No lease protects then, since the
-     * agent is what enforces the lease.
+     * Describes the group's protection if the primary's agent exits or hangs while its server keeps running. The lease
+     * does not help then, because the agent enforces it.
      */
     String agentLossProtection(Group adoptedGroup) {
         String primary = adoptedGroup.primary();
@@ -188,7 +188,7 @@ final class GuaranteeDescriber {
                         + watchdogText + " (docs/getting-started.md has the units)" + weakerText;
     }
 
-    /** Names the electable followers whose guard is weaker than the given guard; empty if there are none. */
+    /** Lists the electable replicas whose watchdog is weaker than the given one; empty if there are none. */
     private String describeWeakerWatchdogs(Group adoptedGroup, @Nullable WatchdogStatus watchdog) {
         List<String> weaker = new ArrayList<>();
         for (Member replica : adoptedGroup.replicas()) {

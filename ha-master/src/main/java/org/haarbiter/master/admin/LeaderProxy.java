@@ -22,35 +22,39 @@ import org.haarbiter.master.admin.AdminException.Kind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Relays requests to the leader for callers that can't go there. A page under a strict policy may talk only to its own master. The
- * leader trusts the relayed caller's identity only if the request comes with another master's certificate. Thread-safe.
+ * Proxies requests to the leader for callers that cannot follow a redirect. The console's content security policy
+ * allows connections only to its own master. The leader trusts the proxied caller's identity only if the request
+ * carries another master's certificate. Thread-safe.
  */
 final class LeaderProxy {
-    /** The header that asks for relaying: the request gets the leader's answer instead of a redirect to the leader. */
+    /** The header that requests proxying: the client gets the leader's response instead of a redirect. */
     static final String RELAY_HEADER = "X-HA-Relay";
 
-    /** The header that names the relaying master's caller, and the caller's role. */
+    /** The header with the original caller's role and name. */
     private static final String CALLER_HEADER = "X-HA-For";
 
     private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
     private static final int TIMEOUT_MILLIS = 4_000;
 
-    /** The timeout of a relayed command, longer than the leader may take for a command. */
+    /** The timeout of a proxied command; longer than the leader's own command timeout. */
     private static final int COMMAND_TIMEOUT_MILLIS = 12_000;
 
-    /** The limit of concurrent relayed requests. Requests for this master itself must still be answered while the leader is silent. */
+    /**
+     * The maximum number of concurrent proxied requests, so that local requests are still served while the leader is
+     * unreachable.
+     */
     private static final int MAX_CONCURRENT = 16;
 
     private static final int MAX_BYTES = 64 << 20;
 
     static final String LEADER_LABEL = "the leader";
 
-    /** For so long all pages of this master get the same status. They ask once a second. */
+    /** How long all consoles on this master share one status response. Each polls once a second. */
     private static final long STATUS_TTL_NANOS = 500_000_000;
 
     private record SharedStatus(HostPort leader, long requestedNanos, CompletableFuture<Reply> reply) {}
 
-    /** The newest status that was asked for. Guarded by this. */
+    /** The most recently requested status. Guarded by this. */
     private @Nullable SharedStatus sharedStatus;
 
     private final @Nullable TlsContext tls;
@@ -60,7 +64,7 @@ final class LeaderProxy {
         this.tls = tls;
     }
 
-    /** The caller for whom another master relays this request; null if the request isn't relayed. */
+    /** Returns the original caller of a request proxied by another master; null if the request is not proxied. */
     Authorizer.@Nullable Caller proxiedCaller(CertificateNames names, Request request) throws AdminException {
         String header = request.headers().get(CALLER_HEADER);
         if (header == null || tls == null) {
@@ -75,7 +79,7 @@ final class LeaderProxy {
         return new Authorizer.Caller(tokens.length < 2 ? null : tokens[1], role);
     }
 
-    /** The client whose rate limit this request counts against. For a relayed request that is the other master's caller, not the master. */
+    /** Returns the rate limit key. A proxied request counts against the original caller, not the proxying master. */
     String rateLimitKey(String host, Request request) {
         String header = request.headers().get(CALLER_HEADER);
         SSLSession session = request.session();
@@ -87,7 +91,7 @@ final class LeaderProxy {
                 : host;
     }
 
-    /** Asks the leader for the status, which is the same for every role: once for all pages that ask at about the same time. */
+    /** Fetches the status from the leader. It is the same for every role, so concurrent callers share one request. */
     Reply forwardStatus(HostPort leader, Request request, Authorizer.Caller caller) throws AdminException {
         if (!CachedResponse.acceptsGzip(request)) {
             return forward(LEADER_LABEL, leader, request, caller);
@@ -96,7 +100,7 @@ final class LeaderProxy {
         SharedStatus current = reuseOrReplace(created);
         if (current.equals(created)) {
             try {
-                // Two a second at most, so they need no place among the others.
+                // At most two per second, so these need no concurrency slot.
                 created.reply().complete(send(LEADER_LABEL, leader, request, caller));
             } catch (AdminException | RuntimeException e) {
                 created.reply().completeExceptionally(e);
@@ -124,9 +128,9 @@ final class LeaderProxy {
     }
 
     /**
-     * Asks another master.
+     * Forwards a request to another master.
      *
-     * @param targetLabel that master, for messages
+     * @param targetLabel describes that master in error messages
      */
     Reply forward(String targetLabel, HostPort master, Request request, Authorizer.Caller caller)
             throws AdminException {
@@ -165,7 +169,7 @@ final class LeaderProxy {
             }
             if (isPost) {
                 connection.setRequestMethod("POST");
-                // Otherwise the JDK sends it again where the connection ends without an answer.
+                // Otherwise the JDK resends the request if the connection closes without a response.
                 connection.setFixedLengthStreamingMode(request.body().size());
                 connection.setRequestProperty(AdminServer.COMMAND_HEADER, "1");
                 connection.setDoOutput(true);
@@ -185,7 +189,8 @@ final class LeaderProxy {
                 }
             }
             int status = connection.getResponseCode();
-            // Who looks was let in here: only a leader of a version that doesn't know these questions refuses.
+            // The reader was already authorized here, so only a leader of an older version without these queries denies
+            // access.
             boolean deniedByOldLeader = !isCommand && (status == 401 || status == 403);
             return readReply(connection, status == 307 || deniedByOldLeader ? Kind.NO_LEADER.status() : status);
         } catch (IOException e) {
@@ -201,7 +206,7 @@ final class LeaderProxy {
         }
     }
 
-    /** A connection to a master's API that isn't made yet. It presents this master's certificate. */
+    /** Creates an unconnected connection to a master's API. It presents this master's certificate. */
     static HttpURLConnection open(@Nullable TlsContext tls, HostPort master, String path) throws IOException {
         HttpURLConnection connection =
                 (HttpURLConnection) URI.create((tls == null ? "http://" : "https://") + master + path)
@@ -216,11 +221,11 @@ final class LeaderProxy {
         return connection;
     }
 
-    /** The other master's answer as it came, to be passed on with this status. */
+    /** Returns the other master's response body unchanged, with the given status. */
     static Reply readReply(HttpURLConnection connection, int status) throws IOException {
         InputStream body =
                 connection.getResponseCode() < 400 ? connection.getInputStream() : connection.getErrorStream();
-        // Whatever the other says: a browser must not take it for a page of this master's.
+        // Force the content type, so that a browser never renders the response as a page from this origin.
         Reply reply = new Reply(status, "application/json; charset=utf-8", "").with(HttpHeaderNames.VIA, "ha-master");
         String encoding = connection.getContentEncoding();
         reply = encoding == null ? reply : reply.with(HttpHeaderNames.CONTENT_ENCODING, encoding);

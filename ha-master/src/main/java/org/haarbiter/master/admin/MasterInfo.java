@@ -13,19 +13,21 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The facts that a view needs besides the arbiter.
+ * The data that a view needs in addition to the arbiter's state.
  *
- * @param cluster the arbiter's identity
+ * @param cluster the arbiter cluster's ID
  * @param name this master's name
  * @param leader the leader's name; empty while there is none
  * @param term the Raft term
- * @param appliedIndex how far this master has applied the log
- * @param masters every voting member, as this master sees it
- * @param dates since when this master leads, and until when its certificate is valid
- * @param zone the DNS zone that is kept
- * @param lastSwitch gives a group's newest switch of the last year by which another member took over, or null
- * @param groupProblems gives the problems of a group that no sighting holds, such as rejected heartbeats and DNS checks
- * @param fleetProblems this master's own problems, such as an unwritable audit log, and those that its followers have reported
+ * @param appliedIndex the last log index that this master has applied
+ * @param masters every voter, as this master sees it
+ * @param dates when this master became leader, and when its certificate expires
+ * @param zone the managed DNS zone
+ * @param lastSwitch returns a group's latest switch within the last year that changed the primary, or null
+ * @param groupProblems returns the group problems that do not come from member reports, such as rejected heartbeats and
+ *     DNS checks
+ * @param fleetProblems this master's own problems, such as an unwritable audit log, and those that its followers have
+ *     reported
  */
 public record MasterInfo(
         String cluster,
@@ -47,15 +49,15 @@ public record MasterInfo(
     }
 
     /**
-     * The DNS zone that the masters keep.
+     * The DNS zone that the masters manage.
      *
-     * @param name the zone; empty if none is kept
-     * @param providerLabel the provider that keeps the zone and its location, for operators; empty if there is no zone
+     * @param name the zone; empty if none is managed
+     * @param providerLabel the zone's provider and its location, for operators; empty if there is no zone
      * @param provider how and where the zone is updated
-     * @param templates the forms of a group's write name and read name; empty if there is no zone
-     * @param sitesByRegion the sites for each region of the zone's clients, the nearest first; empty if there are no regions
-     * @param dnsStatus gives the state of a group's DNS names; null if it has none, or this master doesn't lead. It is a function so that an
-     *     answer about one group costs the same in every fleet
+     * @param templates the templates of a group's write name and read name; empty if there is no zone
+     * @param sitesByRegion the sites for each client region, nearest first; empty if there are no regions
+     * @param dnsStatus returns the state of a group's DNS records; null if it has none or this master is not the
+     *     leader. A function, so that the cost of a query for one group does not depend on the fleet size
      */
     public record Zone(
             String name,
@@ -64,7 +66,7 @@ public record MasterInfo(
             List<String> templates,
             SortedMap<String, List<String>> sitesByRegion,
             Function<String, @Nullable DnsNamesView> dnsStatus) {
-        /** No zone is kept. */
+        /** No zone is managed. */
         public static final Zone NONE =
                 new Zone("", "", DnsView.Provider.NONE, List.of(), Collections.emptySortedMap(), group -> null);
     }

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 /** Finds the problems of each member of one group: those of its agent, its server and its replication. */
 final class MemberProblemFinder {
     /**
-     * The lag from which a replica is reported, since a candidate opens only once it has applied what it received. Orchestrator uses the
-     * same threshold.
+     * The lag at which a replica is reported, because a candidate becomes writable only after applying all it has
+     * received. Orchestrator uses the same threshold.
      */
     static final long HIGH_LAG_MILLIS = 10_000;
 
@@ -66,7 +66,7 @@ final class MemberProblemFinder {
 
     private List<Problem> findWithoutReport(String member, String role) {
         MemberReport unattached = snapshot.agents().unattached().get(member);
-        // A master that has only just started hasn't had time to hear of anybody.
+        // A master that has just started has not had time to receive heartbeats.
         boolean justStarted =
                 snapshot.nowNanos() - snapshot.leadership().listeningSinceNanos() < observed.heartbeatTimeoutNanos();
         return unattached != null
@@ -115,7 +115,10 @@ final class MemberProblemFinder {
         return found;
     }
 
-    /** Describes a member's silence. In a cluster, other nodes may still be heard while the node that spoke for it is silent. */
+    /**
+     * Describes an unreachable member. In an Elasticsearch cluster, other nodes may still report while the elected node
+     * does not.
+     */
     private Problem unreachableProblem(String member, String duration) {
         List<String> nodes = arbiter.describeNodes(name, member, snapshot.nowNanos());
         return nodes.isEmpty()
@@ -135,7 +138,10 @@ final class MemberProblemFinder {
                 "Check that ha-agent is running, and that its log shows no errors connecting to the masters.");
     }
 
-    /** Describes a server that its agent hasn't reached. The agent runs, so nobody needs to look for it. */
+    /**
+     * Describes a server that its agent has not connected to. The agent itself is running, so the remedy concerns the
+     * server.
+     */
     private static Problem unattachedProblem(MemberReport unattached) {
         if (unattached.state() == ServerState.REJECTING) {
             return Problem.warning(
@@ -205,7 +211,7 @@ final class MemberProblemFinder {
                                 + " is recorded. " + impact);
     }
 
-    /** A replica's promotion blocker, with a message that says that it is one. */
+    /** Appends to a replica's problem that it blocks promotion. */
     private static Problem asPromotionBlocker(Problem blocker) {
         return new Problem(
                 blocker.code(),
@@ -338,11 +344,11 @@ final class MemberProblemFinder {
         }
     }
 
-    /** The members that run an older release than the given member, each with its release. */
+    /** Lists the members that run an older version than the given member, with their versions. */
     private String olderVersions(MemberReport report) {
         return snapshot.reports().values().stream()
                 .map(ReceivedReport::report)
-                // One that starts hasn't said its release yet.
+                // A starting server has not reported its version yet.
                 .filter(other -> !other.version().isEmpty() && !other.version().equals(report.version()))
                 .filter(other -> ServerVersion.of(other.version()).compareTo(ServerVersion.of(report.version())) < 0)
                 .map(other -> other.member() + " (" + ServerVersion.of(other.version()) + ")")
@@ -408,8 +414,8 @@ final class MemberProblemFinder {
     }
 
     /**
-     * The transactions that a replica holds beyond the primary and that no primary wrote. They were written on the replica, or came by
-     * another channel.
+     * Returns a replica's transactions that the primary is missing and that no primary wrote. They were written on the
+     * replica or arrived through another channel.
      */
     private @Nullable Position errantTransactions(ReceivedReport lastReport) {
         Position extra = beyondPrimary(lastReport);

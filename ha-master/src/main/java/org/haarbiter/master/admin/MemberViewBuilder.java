@@ -77,7 +77,7 @@ final class MemberViewBuilder {
                                 0,
                                 lastReport.received().transactions()
                                         - lastReport.applied().transactions()),
-                        // The lag that a server had before it stopped answering says nothing of now.
+                        // The last lag of an unresponsive server is stale.
                         fresh && (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING)
                                 ? Views.nullIfUnknown(report.lagMillis())
                                 : null),
@@ -137,7 +137,7 @@ final class MemberViewBuilder {
             return null;
         }
         if (lastReport.received().covers(primaryReport.received())) {
-            // Of a busy primary a replica that was heard a moment later has more.
+            // With a busy primary, a replica that reported slightly later appears to be ahead.
             return 0L;
         }
         return primaryReport.received().covers(lastReport.received())

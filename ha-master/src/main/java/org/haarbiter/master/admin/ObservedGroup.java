@@ -84,7 +84,7 @@ final class ObservedGroup {
         return group == null ? snapshot.fleet().fleetPause() : snapshot.pause();
     }
 
-    /** The scope of the pause, as the command that ends the pause names it. */
+    /** The scope of the pause, as the arguments of {@code hactl resume}. */
     String pauseScope() {
         return group == null ? "--fleet" : snapshot.pauseScope();
     }
@@ -118,7 +118,7 @@ final class ObservedGroup {
                 && lastReport.report().writableEpoch() == group.epoch();
     }
 
-    /** True if the primary's agent is gone but its server is well, as far as its replicas can tell. */
+    /** True if the primary's agent is unreachable but a replica still receives from its server. */
     boolean isPrimarySeenByReplica() {
         if (group == null || (isFresh(group.primary()) && !isInState(ServerState.UNKNOWN, group.primary()))) {
             return false;
@@ -133,7 +133,7 @@ final class ObservedGroup {
         });
     }
 
-    /** True if the primary is open, but no write is acknowledged. */
+    /** True if the primary is writable, but its commits are not acknowledged. */
     boolean areCommitsBlocked() {
         if (group == null || group.requiredAcks() == 0 || !isFresh(group.primary())) {
             return false;
@@ -143,7 +143,7 @@ final class ObservedGroup {
                 && primaryReport.report().waitingMillis() >= snapshot.timeouts().heartbeatTimeoutMillis();
     }
 
-    /** The rule that acts or holds; null where all pass. */
+    /** The rule that fires or blocks; null if all are skipped. */
     @Nullable
     Explanation decisiveRule() {
         for (Explanation e : explanations) {
@@ -154,7 +154,7 @@ final class ObservedGroup {
         return null;
     }
 
-    /** The verdict that says what the current switch waits for; null if there is no switch. */
+    /** The verdict that explains what the current switch is waiting for; null if there is no switch. */
     @Nullable
     Explanation pendingRule() {
         if (group == null || group.phase() instanceof Phase.Steady) {

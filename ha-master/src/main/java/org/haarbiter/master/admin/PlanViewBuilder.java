@@ -14,7 +14,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
-/** Describes a plan for operators, with the DNS and the durations of the group's former switches. */
+/** Builds the API view of a switch plan, including DNS changes and the durations of the group's past switches. */
 final class PlanViewBuilder {
     private static final int HISTORY_LIMIT = 1_000;
 
@@ -99,7 +99,7 @@ final class PlanViewBuilder {
                 + " (the group is " + group.policy().describe(group.positionKind()) + ")";
     }
 
-    /** The durations for which the group took no writes in its former switches, the shortest first. */
+    /** The write outage durations of the group's past switches, shortest first. */
     private static List<Long> pastFailoverMillis(
             Arbiter arbiter, MasterInfo masterInfo, String group, boolean switchover) throws AdminException {
         List<Long> millis = new ArrayList<>();

@@ -15,23 +15,23 @@ import org.haarbiter.master.admin.AdminException.Kind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fetches the status of other clusters for the console. This master asks in its own name, so the others need only let it view.
- * Any thread.
+ * Fetches the status of other arbiter clusters for the console. This master uses its own identity, which needs only the
+ * viewer role there. Thread-safe.
  */
 final class RemoteClusterClient {
-    /** All readers get the same answer for so long. */
+    /** How long all callers share one response. */
     private static final long CACHE_TTL_NANOS = 1_000_000_000;
 
     private final Map<String, Cluster> clusters = new TreeMap<>();
     private final @Nullable TlsContext tls;
 
-    /** A cluster's answer, or else why there is none. */
+    /** A cluster's response, or the reason why there is none. */
     private record FetchResult(long fetchedNanos, @Nullable Reply reply, String problem) {}
 
     private static final class Cluster {
         final ReentrantLock fetchLock = new ReentrantLock();
 
-        /** The master that answered last comes first. Under the lock. */
+        /** The master that last responded comes first. Guarded by {@code fetchLock}. */
         final List<HostPort> masters;
 
         volatile FetchResult last = new FetchResult(Ticker.SYSTEM.nanos() - CACHE_TTL_NANOS, null, "it is being asked");
@@ -46,7 +46,10 @@ final class RemoteClusterClient {
         this.tls = tls;
     }
 
-    /** The cluster's {@code /v1/status}, packed by gzip. One thread asks it at a time, and the others get the answer before. */
+    /**
+     * Returns the cluster's {@code /v1/status}, gzip-compressed. One thread fetches at a time; the others get the
+     * previous response.
+     */
     Reply status(String name) throws AdminException {
         Cluster cluster = clusters.get(name);
         if (cluster == null) {

@@ -22,12 +22,12 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
 
-/** A data centre, read off once for one answer. On the arbiter's thread. */
+/** Builds the API views of sites. Use it on the arbiter's thread. */
 public final class SiteViewBuilder {
     private SiteViewBuilder() {}
 
     /**
-     * Checks a data centre's name. Any thread may call.
+     * Checks that a site exists. Thread-safe.
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
@@ -40,7 +40,7 @@ public final class SiteViewBuilder {
         }
     }
 
-    /** Where a group would go if it left the site or came back; null if its primary isn't there, and it hasn't left. */
+    /** Plans a group's evacuation or failback; null if its primary is not in the site and was not evacuated from it. */
     public static SiteView.@Nullable GroupMove groupMove(
             Arbiter arbiter, String site, String name, long nowNanos, long timestampMillis) {
         Group group = arbiter.state().group(name);
@@ -57,7 +57,7 @@ public final class SiteViewBuilder {
                         primaryInSite ? null : formerPrimary);
     }
 
-    /** One data centre, with the moves of its groups. */
+    /** Builds the view of one site with its group moves. */
     public static SiteView build(ClusterState state, String name, List<SiteView.GroupMove> moves) {
         SiteState site = state.site(name);
         Evacuation evacuation = site.evacuation();
@@ -116,7 +116,7 @@ public final class SiteViewBuilder {
         return summaries;
     }
 
-    /** The operators' pauses and evacuations of data centres. */
+    /** Reports paused and evacuated sites. */
     static List<Problem> problems(Arbiter arbiter) {
         List<Problem> problems = new ArrayList<>();
         arbiter.state().sites().forEach((name, site) -> {

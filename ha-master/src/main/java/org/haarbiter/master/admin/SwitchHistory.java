@@ -22,15 +22,18 @@ import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.jspecify.annotations.Nullable;
 
-/** Puts the lines of the switch log together to switches: one for each epoch of a group. */
+/** Assembles audit events into switches, one per group and epoch. */
 final class SwitchHistory {
     private static final String MICROS_SUFFIX = "_micros";
     private static final String EVIDENCE_PREFIX = "reported_";
 
-    /** The maximum size of an answer's events, in characters. An answer is written as a whole, and a master's heap is small. */
+    /**
+     * The maximum size of a response's events, in characters. A response is built in memory, and a master's heap is
+     * small.
+     */
     private static final int MAX_RESPONSE_CHARS = 1_000_000;
 
-    /** The lines that are shown with the switch of their epoch, though they are no steps of it. */
+    /** The event kinds that are shown with the switch of their epoch, although they are not switch steps. */
     private static final Set<String> ATTACHED_KINDS = Set.of("hook-finished", "note");
 
     private static final List<String> PHASES =
@@ -41,9 +44,9 @@ final class SwitchHistory {
     private SwitchHistory() {}
 
     /**
-     * The part of the switch log that the query selects.
+     * Returns the part of the audit log that the query selects.
      *
-     * @param history the known part of the log, oldest first; it may be more than the state has
+     * @param history the available events, oldest first; may include more than the state retains
      */
     static AuditLogView query(
             List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, AdminBackend.LogQuery query)
@@ -91,7 +94,7 @@ final class SwitchHistory {
                 switches.add(view);
             }
         });
-        // By their first entries, so that two groups' switches of one storm stand in the order in which they began.
+        // Sort by first event, so that the switches of a mass failure are ordered by their start.
         Collections.reverse(switches);
         Collections.reverse(otherEvents);
         int remainingChars = MAX_RESPONSE_CHARS;
@@ -124,7 +127,10 @@ final class SwitchHistory {
                 truncated ? history.get(0).timestampMillis() : 0);
     }
 
-    /** True if the switch is over, and began before the entries that were read. Its last steps don't say what it was. */
+    /**
+     * True if the switch is over and began before the events that were read. Its last steps alone do not identify its
+     * kind.
+     */
     private static boolean isMissingStart(ClusterState state, Key key, List<AuditEvent> events) {
         Group group = state.group(key.group());
         return find(events, SwitchStep.SWITCH_STARTED) == null
@@ -240,7 +246,7 @@ final class SwitchHistory {
                 timeline(phases),
                 dnsState(masterInfo, group, isCurrentEpoch, find(events, SwitchStep.DNS_PUBLISHED) != null),
                 evidence,
-                // A hook before the switch ended before its first step.
+                // A pre-switch hook finishes before the first step.
                 events.stream()
                         .sorted(Comparator.comparingLong(AuditEvent::index))
                         .map(SwitchHistory::eventView)
@@ -262,7 +268,7 @@ final class SwitchHistory {
                 dnsDelayMillis);
     }
 
-    /** Both phases count from the choice of the candidate. A leader that did not see the choice logs 0 for DNS. */
+    /** Both phases are measured from candidate selection. A leader that did not see the selection logs 0 for DNS. */
     private static @Nullable Long dnsDelayMillis(Map<String, Double> phases) {
         Double dnsMillis = phases.get("dns");
         Double promotedMillis = phases.get("promoted");
@@ -271,7 +277,10 @@ final class SwitchHistory {
                 : Math.max(0, Math.round(dnsMillis - promotedMillis));
     }
 
-    /** The phases follow each other. Only DNS is written beside the promotion, from the choice on. */
+    /**
+     * The phases are sequential, except that the DNS update runs in parallel with the promotion, from candidate
+     * selection on.
+     */
     private static List<SwitchView.Span> timeline(Map<String, Double> phases) {
         List<SwitchView.Span> spans = new ArrayList<>();
         double offsetMillis = 0;
@@ -292,7 +301,7 @@ final class SwitchHistory {
         if (started == null) {
             return "unknown";
         }
-        // Only a planned switch is ever abandoned.
+        // Only a switchover can be aborted.
         if (aborted || detail(started, "switchover").equals("true")) {
             return "switchover";
         }

@@ -21,10 +21,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The tokens of people and programs, as lines of {@code NAME ROLE SHA256}. The last field is the token's hash in hexadecimal, so
- * reading the file reveals no token. A token must be random, not a password: its hash is neither salted nor slow. A changed file
- * takes effect within a second; a file with a mistake doesn't, and {@link #problem} says so. Thread-safe; may block as reading a
- * file does.
+ * The API tokens of users and programs, as lines of {@code NAME ROLE SHA256}. The last field is the token's hash in
+ * hexadecimal, so the file reveals no token. A token must be random, not a password: its hash is neither salted nor
+ * slow. Changes take effect within a second; an invalid file is ignored and reported by {@link #problem}. Thread-safe;
+ * may block on file I/O.
  */
 public final class TokenFile {
     private static final Logger LOG = LoggerFactory.getLogger(TokenFile.class);
@@ -43,7 +43,7 @@ public final class TokenFile {
     /**
      * Reads the file.
      *
-     * @throws SettingsException naming each line that is wrong, or if somebody other than its owner may read the file
+     * @throws SettingsException listing each invalid line, or if the file is readable by users other than its owner
      */
     public TokenFile(Path file, Ticker ticker) {
         this.file = file;
@@ -53,7 +53,7 @@ public final class TokenFile {
         this.lastPollNanos = ticker.nanos();
     }
 
-    /** The token's owner; null if the token isn't known. Takes the same time for each token that isn't in the file. */
+    /** Returns the token's owner; null if the token is unknown. Takes constant time for unknown tokens. */
     synchronized Authorizer.@Nullable Caller owner(String token) {
         reloadIfChanged();
         byte[] hash = sha256(token);
@@ -66,7 +66,7 @@ public final class TokenFile {
         return owner;
     }
 
-    /** Why the file as it is now can't be used, without a subject; null while it can. */
+    /** Returns why the current file is unusable, without a subject; null if it is valid. */
     public synchronized @Nullable Problem problem() {
         reloadIfChanged();
         return problem;
@@ -112,7 +112,7 @@ public final class TokenFile {
             }
             String[] fields = text.split("\\s+", -1);
             AccessRole role = fields.length == 3 ? Authorizer.parseRole(fields[1]) : null;
-            // The line itself isn't repeated: somebody may have put a token into it.
+            // Do not echo the line: it may contain a plain-text token.
             if (role == null
                     || !Authorizer.NAME.matcher(fields[0]).matches()
                     || !HASH.matcher(fields[2]).matches()) {

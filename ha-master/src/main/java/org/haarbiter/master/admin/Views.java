@@ -41,13 +41,13 @@ import org.haarbiter.master.core.state.StaticRecords;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes the API's views from what an arbiter knows. Pure; must be called on the arbiter's thread. {@code nowNanos} is the
- * master's monotonic clock, the one by which the arbiter heard its heartbeats.
+ * Builds the API's views from the arbiter's state. Pure; must be called on the arbiter's thread. {@code nowNanos} is
+ * from the master's monotonic clock, which also timestamps heartbeats.
  */
 public final class Views {
     private Views() {}
 
-    /** The fleet, with these lines of its groups. */
+    /** Builds the fleet status from the given group summaries. */
     public static StatusView status(
             Arbiter arbiter,
             MasterInfo masterInfo,
@@ -112,9 +112,9 @@ public final class Views {
     }
 
     /**
-     * The plan of a switch of one group.
+     * Plans a switch of one group.
      *
-     * @param desiredRecords gives the DNS names that are wanted for a group, or null if no names are kept
+     * @param desiredRecords returns a group's desired DNS records, or null if DNS is not managed
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
     public static PlanView plan(
@@ -130,9 +130,9 @@ public final class Views {
     }
 
     /**
-     * The switch log. Needs no arbiter: the state is immutable, so any thread may call.
+     * Queries the audit log. Thread-safe: it reads only the immutable state.
      *
-     * @param history the known part of the log, oldest first; the state's own entries or more
+     * @param history the available events, oldest first; at least those in the state
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
     public static AuditLogView auditLog(
@@ -142,9 +142,9 @@ public final class Views {
     }
 
     /**
-     * The newest switch by which another member of a group took over; null where there was none. Any thread may call.
+     * Returns the latest switch that changed a group's primary; null if there is none. Thread-safe.
      *
-     * @param history oldest first, as {@link #stripEvidence} leaves them or whole
+     * @param history the events, oldest first, complete or reduced by {@link #stripEvidence}
      */
     public static WhyView.@Nullable CompletedSwitch lastSuccessfulSwitch(
             List<AuditEvent> history, ClusterState state, MasterInfo masterInfo, String group) {
@@ -172,9 +172,9 @@ public final class Views {
     }
 
     /**
-     * The availability report of the groups. Any thread may call.
+     * Builds the availability report. Thread-safe.
      *
-     * @param history the events, oldest first, whole or as {@link #stripEvidence} leaves them; none is missing since {@code fromMillis}
+     * @param history all events since {@code fromMillis}, oldest first, complete or reduced by {@link #stripEvidence}
      * @param group null for all
      * @param site null for all
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
@@ -212,7 +212,7 @@ public final class Views {
                 worstFirst(masterProblems(masterInfo)));
     }
 
-    /** The answer to an act that was only judged. */
+    /** The result of a command that was validated but not executed. */
     public static CommandResult dryRunResult(CommandOutcome outcome) {
         return new CommandResult(outcome.entry() != null, outcome.message(), 0, 0);
     }
@@ -229,7 +229,7 @@ public final class Views {
         return arbiter.state();
     }
 
-    /** The DNS names of all groups, or of one. Any thread may call. */
+    /** The DNS records of one or all groups. Thread-safe. */
     public static DnsView dns(ClusterState state, MasterInfo masterInfo, @Nullable String groupFilter) {
         List<DnsView.GroupDns> groups = new ArrayList<>();
         for (Group group : state.groups().values()) {
@@ -259,7 +259,7 @@ public final class Views {
                 records);
     }
 
-    /** All groups of endpoints. */
+    /** All endpoint groups. */
     public static EndpointsView endpoints(Arbiter arbiter, MasterInfo masterInfo, long nowNanos) {
         List<EndpointGroupView> groups = new ArrayList<>();
         for (EndpointGroup group : arbiter.state().endpoints().values()) {
@@ -269,7 +269,7 @@ public final class Views {
     }
 
     /**
-     * One group of endpoints.
+     * One endpoint group.
      *
      * @throws AdminException of kind {@link AdminException.Kind#NOT_FOUND}
      */
@@ -284,7 +284,7 @@ public final class Views {
         return new EndpointViewBuilder(arbiter, group, masterInfo.zone().sitesByRegion(), nowNanos).build();
     }
 
-    /** A group's names, from what the publisher last found; for {@link MasterInfo#names}. */
+    /** A group's DNS records as the publisher last verified them; for {@link MasterInfo.Zone#dnsStatus}. */
     public static DnsNamesView dnsNames(
             DesiredRecords desired,
             boolean served,
@@ -323,7 +323,7 @@ public final class Views {
                 "no group '" + name + "' (" + (names.isEmpty() ? "none is known" : "known: " + names) + ")");
     }
 
-    /** When a pause ends by itself, as a part of a sentence; empty where it doesn't. */
+    /** The expiry of a pause, as a message suffix; empty if it does not expire. */
     static String untilSuffix(Pause pause) {
         return pause.untilMillis() == 0
                 ? ""

@@ -1,4 +1,4 @@
-/** The admin API: what {@code hactl}, scripts and Prometheus ask a master, over HTTP. */
+/** The master's HTTP admin API, used by {@code hactl}, scripts and Prometheus. */
 @NullMarked
 package org.haarbiter.master.admin;
 

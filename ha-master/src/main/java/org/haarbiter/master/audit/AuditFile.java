@@ -25,16 +25,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends the switch log to a file, one JSON object a line, each entry once. A restarted master goes on after the last index in the
- * file, or in FILE.1 if logrotate has just moved the file. The log's own copy is in the state; the file is for operators and log
- * collectors. A separate thread writes, so that a slow disk delays no decision. A failed write is retried with the next event.
+ * Appends the audit log to a file, one JSON object per line, each event once. After a restart it continues from the
+ * last index in the file, or in FILE.1 if logrotate has just moved the file. The authoritative log is in the replicated
+ * state; the file is for operators and log collectors. A separate thread writes, so that a slow disk delays no
+ * decision. A failed write is retried with the next event.
  */
 public final class AuditFile implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuditFile.class);
     private static final int TAIL_BYTES = 1 << 20;
     private static final long RETRY_MILLIS = 5_000;
 
-    /** The file's permissions keep other users out: the file says who did what, and where everything is. */
+    /** Not world-readable: the file reveals operator actions and the topology. */
     private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-r-----"));
 
@@ -50,7 +51,7 @@ public final class AuditFile implements AutoCloseable {
     /**
      * Opens or creates the file.
      *
-     * @throws IOException where it can't be read or created
+     * @throws IOException if it cannot be read or created
      */
     public AuditFile(Path file, StateCodec codec) throws IOException {
         this.file = file;
@@ -64,7 +65,7 @@ public final class AuditFile implements AutoCloseable {
         thread.start();
     }
 
-    /** Hands the newest events to the writer, oldest first, as the state has them. Does not block. */
+    /** Passes the state's recent events, oldest first, to the writer thread. Does not block. */
     public void offer(List<AuditEvent> events) {
         synchronized (lock) {
             pending = events;
@@ -72,7 +73,7 @@ public final class AuditFile implements AutoCloseable {
         }
     }
 
-    /** The reason why the file can't be written, without a subject; null while it can. */
+    /** Returns why the file cannot be written, without a subject; null if it can. */
     public @Nullable Problem problem() {
         return problem;
     }
@@ -131,7 +132,7 @@ public final class AuditFile implements AutoCloseable {
                 }
                 channel.force(false);
             } catch (IOException e) {
-                // Half a line must not stay: the next attempt writes it whole.
+                // Remove any partial line; the next attempt rewrites it.
                 channel.truncate(end);
                 throw e;
             }
@@ -177,7 +178,7 @@ public final class AuditFile implements AutoCloseable {
         return 0;
     }
 
-    /** Writes what is left and ends the thread. */
+    /** Flushes pending events and stops the writer thread. */
     @Override
     public void close() {
         synchronized (lock) {

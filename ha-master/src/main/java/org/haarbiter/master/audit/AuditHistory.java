@@ -27,9 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads the part of the switch log that the state no longer holds. The sources are this master's file and the files that logrotate
- * has moved away ({@code FILE.1}, {@code FILE.2.gz} ...). Reads the disk for one query at a time, so that many queries don't fill
- * the memory.
+ * Reads audit events that the state no longer retains, from this master's audit file and its rotated files
+ * ({@code FILE.1}, {@code FILE.2.gz} ...). Queries are serialized to bound memory use.
  */
 public final class AuditHistory {
     private static final Logger LOG = LoggerFactory.getLogger(AuditHistory.class);
@@ -40,11 +39,11 @@ public final class AuditHistory {
     /** A group's entries up to a log index. */
     private record GroupEvents(List<AuditEvent> events, long index) {}
 
-    /** The groups that were asked for last, the newest last. An open page asks for its group every few seconds. */
+    /** The most recently queried groups, newest last. An open console page polls its group every few seconds. */
     private final LinkedHashMap<String, GroupEvents> cache = new LinkedHashMap<>();
 
     /**
-     * Creates a reader of the switch log's files.
+     * Creates a reader of the audit log files.
      *
      * @param file the file that {@link AuditFile} writes
      */
@@ -54,10 +53,10 @@ public final class AuditHistory {
     }
 
     /**
-     * A part of the switch log.
+     * A range of the audit log.
      *
      * @param events the events, oldest first
-     * @param fromMillis the time since which no event is missing
+     * @param fromMillis the time from which the range is complete
      */
     public record Range(List<AuditEvent> events, long fromMillis) {
         /** Copies the list. */
@@ -67,11 +66,11 @@ public final class AuditHistory {
     }
 
     /**
-     * The wanted entries since the given time.
+     * Returns the matching events since the given time.
      *
-     * @param filter gives the part of an entry to keep, or null to drop the entry
-     * @param maxEvents the maximum number of entries to keep that are older than the state's; the newest are kept
-     * @throws IOException if a file can't be read
+     * @param filter returns the part of an event to keep, or null to drop the event
+     * @param maxEvents the maximum number of events to keep that are older than the state's; the newest are kept
+     * @throws IOException if a file cannot be read
      */
     public synchronized Range readSince(
             long sinceMillis, ClusterState state, Function<AuditEvent, @Nullable AuditEvent> filter, int maxEvents)
@@ -79,7 +78,7 @@ public final class AuditHistory {
         List<AuditEvent> recent = state.recentEvents();
         long oldestMillis = recent.isEmpty() ? Long.MAX_VALUE : recent.get(0).timestampMillis();
         ArrayDeque<AuditEvent> older = new ArrayDeque<>();
-        // While it isn't full it has everything that ever happened.
+        // Until its event list is full, the state has the complete history.
         if (recent.size() >= ClusterState.MAX_RECENT_EVENTS && oldestMillis > sinceMillis) {
             long firstRecentIndex = recent.get(0).index();
             boolean dropped = false;
@@ -122,10 +121,11 @@ public final class AuditHistory {
     }
 
     /**
-     * All entries of one group, oldest first. The files are read only if the state doesn't reach back to the last call for this group.
+     * Returns all events of one group, oldest first. Reads the files only if the state's events do not reach back to
+     * the last call for this group.
      *
-     * @param maxEvents the maximum number of entries that are older than the state's, and of entries that are kept for the next calls
-     * @throws IOException if a file can't be read
+     * @param maxEvents the maximum number of events older than the state's, and also of cached events
+     * @throws IOException if a file cannot be read
      */
     public synchronized List<AuditEvent> readGroup(String group, ClusterState state, int maxEvents) throws IOException {
         List<AuditEvent> recent = state.recentEvents();

@@ -1,4 +1,4 @@
-/** The switch log as a file of JSON lines. */
+/** The audit log as a file of JSON lines. */
 @NullMarked
 package org.haarbiter.master.audit;
 

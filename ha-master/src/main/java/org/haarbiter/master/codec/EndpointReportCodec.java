@@ -10,7 +10,7 @@ import org.haarbiter.master.core.observed.EndpointReport;
 public final class EndpointReportCodec {
     private EndpointReportCodec() {}
 
-    /** The answer to a leader. */
+    /** Encodes a report as the response to the leader. */
     public static EndpointsResponse toResponse(EndpointReport report) {
         EndpointsResponse.Builder response = EndpointsResponse.newBuilder();
         report.groups().forEach((name, group) -> {
@@ -26,7 +26,7 @@ public final class EndpointReportCodec {
         return response.build();
     }
 
-    /** The report that the answer contains. */
+    /** Decodes the report in a response. */
     public static EndpointReport fromResponse(EndpointsResponse response) {
         TreeMap<String, EndpointReport.GroupFindings> groups = new TreeMap<>();
         for (EndpointGroupMessage group : response.getGroupsList()) {

@@ -8,11 +8,11 @@ import org.haarbiter.common.protocol.MemberNameMessage;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 
-/** The wire format of the masters' questions and answers about members that one master doesn't hear. */
+/** The wire format of liveness requests and responses between masters, about members that the leader cannot reach. */
 public final class PeerLivenessCodec {
     private PeerLivenessCodec() {}
 
-    /** The question of a leader. */
+    /** Encodes the leader's request. */
     public static LivenessRequest toRequest(SortedSet<MemberName> unreachable) {
         return LivenessRequest.newBuilder()
                 .addAllUnreachable(
@@ -20,12 +20,12 @@ public final class PeerLivenessCodec {
                 .build();
     }
 
-    /** The members that the request asks about. */
+    /** Decodes the members that the request queries. */
     public static SortedSet<MemberName> queriedMembers(LivenessRequest request) {
         return toNames(request.getUnreachableList());
     }
 
-    /** The answer to a leader's question. */
+    /** Encodes the response to the leader's request. */
     public static LivenessResponse toResponse(PeerLivenessReport livenessReport) {
         return LivenessResponse.newBuilder()
                 .addAllReachable(livenessReport.reachable().stream()
@@ -36,7 +36,7 @@ public final class PeerLivenessCodec {
                 .build();
     }
 
-    /** The answer's testimony about the members that were asked about. Statements about other members are ignored. */
+    /** Decodes the liveness report for the queried members. Other members in the response are ignored. */
     public static PeerLivenessReport fromResponse(SortedSet<MemberName> queried, LivenessResponse response) {
         SortedSet<MemberName> reachable = toNames(response.getReachableList());
         reachable.retainAll(queried);

@@ -18,8 +18,8 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * Entries, snapshots and lines of the switch log as JSON. Kinds have names of their own, so that a class may be renamed
- * without an old log becoming unreadable; unknown and missing fields are errors. Thread-safe.
+ * Serializes log entries, snapshots and audit events as JSON. Kinds have explicit names, so that renaming a class keeps
+ * old logs readable. Unknown and missing fields are errors. Thread-safe.
  */
 public final class StateCodec {
 
@@ -64,43 +64,43 @@ public final class StateCodec {
         mapper.registerSubtypes(new NamedType(type, kind.value()));
     }
 
-    /** An entry for the log. */
+    /** Serializes a log entry. */
     public byte[] entry(LogEntry entry) {
         return write(mapper.writerFor(LogEntry.class), entry);
     }
 
     /**
-     * An entry from the log.
+     * Parses a log entry.
      *
-     * @throws IOException where the bytes aren't an entry that this version knows; the node must stop
+     * @throws IOException if the bytes are not an entry that this version knows; the node must stop
      */
     public LogEntry entry(byte[] bytes) throws IOException {
         return mapper.readValue(bytes, LogEntry.class);
     }
 
-    /** The whole state. */
+    /** Serializes the full state. */
     public byte[] state(ClusterState state) {
         return write(mapper.writer(), state);
     }
 
     /**
-     * The whole state from a snapshot.
+     * Parses the full state from a snapshot.
      *
-     * @throws IOException where the bytes aren't a state that this version knows; the node must stop
+     * @throws IOException if the bytes are not a state that this version knows; the node must stop
      */
     public ClusterState state(byte[] bytes) throws IOException {
         return mapper.readValue(bytes, ClusterState.class);
     }
 
-    /** One line of the switch log, without a line end. */
+    /** Serializes one line of the audit log, without a line terminator. */
     public String line(AuditEvent event) {
         return new String(write(mapper.writer(), event), StandardCharsets.UTF_8);
     }
 
     /**
-     * Parses a line of the switch log.
+     * Parses a line of the audit log.
      *
-     * @throws IOException if the text isn't such a line
+     * @throws IOException if the line is invalid
      */
     public AuditEvent line(String line) throws IOException {
         return mapper.readValue(line, AuditEvent.class);

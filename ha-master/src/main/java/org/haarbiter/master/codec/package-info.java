@@ -1,4 +1,4 @@
-/** Log entries and snapshots as bytes. */
+/** Serialization of log entries and snapshots. */
 @NullMarked
 package org.haarbiter.master.codec;
 

@@ -40,9 +40,9 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One master's decision logic: the state from the log, the heartbeats heard, and the decisions that follow. Every master keeps
- * receiving heartbeats, so that a new leader knows the latest reports at once; only the leader decides. Confined to one thread; time
- * comes in as monotonic nanoseconds of this master.
+ * The decision logic of one master: holds the replicated state and the received heartbeats, and derives decisions from
+ * them. Every master receives heartbeats, so a new leader has the latest reports immediately; only the leader decides.
+ * Confined to one thread; time is passed in as this master's monotonic nanoseconds.
  */
 public final class Arbiter {
     private final Timeouts timeouts;
@@ -54,7 +54,7 @@ public final class Arbiter {
     private ClusterState state = ClusterState.empty();
     private long servingCheckedNanos = Long.MIN_VALUE;
 
-    /** Creates an arbiter that knows nothing yet. */
+    /** Creates an arbiter with an empty state. */
     public Arbiter(Timeouts timeouts, Masters masters, long nowNanos) {
         this.timeouts = timeouts;
         this.trackers = new GroupTrackers(timeouts);
@@ -64,9 +64,9 @@ public final class Arbiter {
         this.switchLimiter = new SwitchLimiter(timeouts);
     }
 
-    // The log, and who leads.
+    // Log and leadership.
 
-    /** The state that the log has now. */
+    /** The latest applied state. */
     public ClusterState state() {
         return state;
     }
@@ -81,23 +81,23 @@ public final class Arbiter {
         return liveness.leadership().term();
     }
 
-    /** Tells the arbiter that this master leads from now on. Every lease is taken to have been renewed at this very moment. */
+    /** Called when this master becomes the leader. Every lease is assumed to have been renewed at this moment. */
     public void onLeaderStarted(long newTerm, long nowNanos) {
         liveness.onLeaderStarted(newTerm, nowNanos);
         fleet.onLeaderStarted();
         for (GroupTracker tracker : trackers.all()) {
             if (tracker.pending() != null) {
-                // It led before, and never heard what became of that.
+                // Left over from an earlier term; the outcome was never reported.
                 onProposalEnded(tracker.name());
             }
             tracker.onLeaderStarted();
         }
     }
 
-    /** Tells the arbiter that this master no longer leads. */
+    /** Called when this master loses leadership. */
     public void onLeaderStopped() {
         liveness.onLeaderStopped();
-        // A switch that it proposed may never begin; where one does, the log says so.
+        // A proposed switch may never start. If it does, applying its entry takes the slot again.
         for (Group group : state.groups().values()) {
             if (group.phase() instanceof Phase.Steady) {
                 switchLimiter.onSwitchEnded(group.name());
@@ -105,7 +105,7 @@ public final class Arbiter {
         }
     }
 
-    /** Takes the new state after the log has advanced. */
+    /** Installs the new state after log entries were applied. */
     public void onApplied(ClusterState newState, long nowNanos) {
         ClusterState before = state;
         state = newState;
@@ -139,7 +139,7 @@ public final class Arbiter {
         }
     }
 
-    // What agents and others say.
+    // Reports from agents and other components.
 
     /**
      * Records a heartbeat.
@@ -150,7 +150,7 @@ public final class Arbiter {
         MemberReport report = heartbeat.report();
         GroupTracker tracker = trackers.getOrCreate(report.group());
         Group group = tracker.group();
-        // Its positions could be compared with nobody's. Before the adoption that is told there.
+        // Its positions are not comparable with the other members'. Before adoption, the adoption rule reports this.
         return group == null || group.positionKind() == report.positionKind()
                 ? tracker.recordHeartbeat(heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
@@ -161,18 +161,21 @@ public final class Arbiter {
                         .withSubject(report.member());
     }
 
-    /** True if a heartbeat that was {@linkplain #recordHeartbeat recorded} comes from the agent process whose reports count. No other is answered. */
+    /**
+     * True if a {@linkplain #recordHeartbeat recorded} heartbeat comes from the current agent session. Only that
+     * session gets responses.
+     */
     public boolean accepts(Heartbeat heartbeat) {
         GroupTracker tracker = trackers.get(heartbeat.report().group());
         return tracker != null && tracker.accepts(heartbeat);
     }
 
     /**
-     * Records that every authoritative DNS server was read back with the names of this epoch.
+     * Records that the DNS records of this epoch were verified on every authoritative server.
      *
-     * @param group a group of databases or of endpoints
-     * @param epoch the epoch; for a group of endpoints, the log index since which the names are wanted
-     * @param removedNames names that must not exist, and don't
+     * @param group a database group or an endpoint group
+     * @param epoch the epoch; for an endpoint group, the log index at which the desired records last changed
+     * @param removedNames names that were verified to be absent
      */
     public void onDnsVerified(String group, long epoch, SortedSet<String> removedNames, long nowNanos) {
         if (!fleet.onDnsVerified(state, group, epoch, removedNames)) {
@@ -181,10 +184,11 @@ public final class Arbiter {
     }
 
     /**
-     * Records that the hook before a switch has ended.
+     * Records that the pre-switch hook has finished.
      *
-     * @param startIndex the index of the log entry that began the switch or its preparation; a call for an earlier switch is ignored
-     * @param veto the reason why a planned switch must not go on; empty if it may
+     * @param startIndex the index of the log entry that started the switch or its preparation; a call for an earlier
+     *     switch is ignored
+     * @param veto the reason why a switchover must not proceed; empty if it may
      */
     public void onHookFinished(String group, long startIndex, String veto) {
         GroupTracker tracker = trackers.get(group);
@@ -200,9 +204,9 @@ public final class Arbiter {
     }
 
     /**
-     * Records a report on endpoints from this master or another.
+     * Records an endpoint report from this or another master.
      *
-     * @param requestedNanos when that master was asked, on this master's clock
+     * @param requestedNanos when the report was requested, on this master's clock
      */
     public void recordEndpointReport(String master, EndpointReport report, long requestedNanos) {
         if (isLeader() && requestedNanos >= liveness.leadership().leaderSinceNanos()) {
@@ -210,20 +214,26 @@ public final class Arbiter {
         }
     }
 
-    /** The current findings on an endpoint, by master; null for a master that hasn't reported lately. Empty on followers. */
+    /**
+     * The current check results of an endpoint, by master; null for a master without a recent report. Empty on
+     * followers.
+     */
     public SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
             EndpointGroup group, String endpoint, long nowNanos) {
         return isLeader() ? fleet.findingsOf(group, endpoint, nowNanos) : Collections.emptySortedMap();
     }
 
-    /** The record of which members this master hears, and of what the other masters say about that. */
+    /** Tracks which members this master and the other masters can reach. */
     public LivenessTracker liveness() {
         return liveness;
     }
 
     // Decisions.
 
-    /** Judges every group that doesn't rest. The returned entries are to be proposed in {@link #term}. Empty while this master doesn't lead. */
+    /**
+     * Evaluates every group that is not backing off. The caller proposes the returned entries in {@link #term}. Empty
+     * on followers.
+     */
     public List<LogEntry> decide(long nowNanos, long timestampMillis) {
         liveness.detectOwnPause(nowNanos);
         trackers.expireIdle(state, liveness.listeningSinceNanos(), nowNanos);
@@ -243,10 +253,10 @@ public final class Arbiter {
         return entries;
     }
 
-    /** Looks at one group; null where there is nothing to do, or this master doesn't lead. */
+    /** Evaluates one group; null if there is nothing to do or this master is not the leader. */
     public @Nullable LogEntry decide(String group, long nowNanos, long timestampMillis) {
         liveness.detectOwnPause(nowNanos);
-        // No name is that of an entry for all groups, or for none: a memory kept for it would be shown as a group.
+        // The empty name marks entries that concern no single group. A tracker for it would be listed as a group.
         GroupTracker tracker = group.isEmpty() ? null : trackers.getOrCreate(group);
         if (tracker == null || tracker.backoff().isActive(nowNanos)) {
             return null;
@@ -278,7 +288,7 @@ public final class Arbiter {
         return verdict instanceof Verdict.Fire fire ? markProposed(tracker, fire.entry(), nowNanos) : null;
     }
 
-    /** The faults of groups since the last call, by the groups' names. */
+    /** The internal errors since the last call, by group name. */
     public SortedMap<String, RuntimeException> takeErrors() {
         return errorIsolation.takeErrors();
     }
@@ -297,7 +307,10 @@ public final class Arbiter {
         return entry;
     }
 
-    /** Records that a proposal has ended, in whatever way, so that its group may be decided on again. An empty name means the fleet. */
+    /**
+     * Records that a proposal has ended, with any outcome, so that its group can be evaluated again. An empty name
+     * means the fleet.
+     */
     public void onProposalEnded(String group) {
         if (group.isEmpty()) {
             fleet.onProposalEnded();
@@ -312,7 +325,10 @@ public final class Arbiter {
         }
     }
 
-    /** Decides for the groups that don't rest which members clients may be sent to; null if nothing changes, or this master doesn't lead. */
+    /**
+     * Selects the serving members of the groups that are not backing off; null if nothing changes or this master is not
+     * the leader.
+     */
     public @Nullable LogEntry decideServing(long nowNanos, long timestampMillis) {
         if (!isLeader() || fleet.isServingPending()) {
             return null;
@@ -333,39 +349,42 @@ public final class Arbiter {
         return fleet.servingEntry(changes, timestampMillis);
     }
 
-    /** Ends a pause of the fleet or of a site that was set for a while; null where there is none to end, or this master doesn't lead. */
+    /** Ends an expired pause of the fleet or a site; null if there is none or this master is not the leader. */
     public @Nullable LogEntry expirePause(long timestampMillis) {
         return isLeader() ? fleet.expirePause(state, timestampMillis) : null;
     }
 
     /**
-     * Judges the endpoints by the masters' reports, or notes which names of removed and forgotten groups have left the DNS. The result
-     * is null if nothing changes, the fleet is paused, or this master doesn't lead.
+     * Evaluates the endpoints from the masters' reports, or records that the DNS records of deleted groups are gone.
+     * Returns null if nothing changes, the fleet is paused, or this master is not the leader.
      */
     public @Nullable LogEntry evaluateEndpoints(long nowNanos, long timestampMillis) {
         return isLeader() ? fleet.evaluate(state, nowNanos, timestampMillis) : null;
     }
 
-    /** When this group is to be looked at again, though nothing may be heard until then; {@link Long#MAX_VALUE} for no such time. */
+    /** When this group must be evaluated again even without a heartbeat; {@link Long#MAX_VALUE} if not scheduled. */
     public long nextEvaluationNanos(String group) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null ? Long.MAX_VALUE : tracker.nextEvaluationNanos();
     }
 
-    /** The number of groups that wait for a turn. If a turn may have become free, all groups are to be judged, the most important first. */
+    /**
+     * The number of groups queued for a switch slot. When a slot may have been freed, evaluate all groups in priority
+     * order.
+     */
     public int queuedSwitches() {
         return isLeader() ? switchLimiter.queuedCount() : 0;
     }
 
-    // What people ask for.
+    // Operator commands and queries.
 
-    /** A decision on the group is being committed: a command would be refused. */
+    /** True while a decision on the group is being committed; a command would be rejected. */
     public boolean hasPendingDecision(String group) {
         GroupTracker tracker = trackers.get(group);
         return tracker != null && tracker.pending() != null;
     }
 
-    /** Judges a command. An accepted command is to be proposed like a decision. */
+    /** Validates a command. The caller proposes the entry of an accepted command like a decision. */
     public CommandOutcome submitCommand(AdminCommand command, long nowNanos, long timestampMillis) {
         String group = CommandTable.databaseGroup(command);
         if (hasPendingDecision(group) && CommandValidator.precheck(state, groups(), command, group) == null) {
@@ -378,7 +397,7 @@ public final class Arbiter {
         return outcome;
     }
 
-    /** The answer that a command would get now. Nothing changes. */
+    /** The outcome that a command would have now. Has no side effects. */
     public CommandOutcome validate(AdminCommand command, long nowNanos, long timestampMillis) {
         if (command instanceof AdminCommand.RaiseSerial) {
             // Secondaries would replace their newer records with those of the outdated log.
@@ -403,10 +422,10 @@ public final class Arbiter {
     }
 
     /**
-     * The plan of a manual switch of a group, if it started now; null if the group isn't adopted.
+     * The plan for a manual switch that starts now; null if the group is not adopted.
      *
-     * @param failover whether the primary is to be replaced as if it were lost, even if it is well
-     * @param target the member that is to take over; null for the best
+     * @param failover whether to replace the primary as if it had failed, even if it is healthy
+     * @param target the member to promote; null for the best candidate
      */
     public @Nullable SwitchPlan plan(
             String group, boolean failover, @Nullable String target, long nowNanos, long timestampMillis) {
@@ -436,9 +455,9 @@ public final class Arbiter {
     }
 
     /**
-     * True while a master that has just started should not publish its state, because its log may have been restored. Agents get one lease
-     * to report. If one knows more than the log, the leader gets four leases to catch up, twice what that normally takes. The waits
-     * are bounded so that one group cannot withhold the records of all others.
+     * True while a newly started master should not publish its state, because its log may have been restored. Agents
+     * get one lease period to report. If one is ahead of the log, the leader gets four lease periods to catch up, twice
+     * the usual time. The waits are bounded so that one group cannot withhold the records of all others.
      *
      * @param waitedNanos the time since this master first had all committed entries
      */
@@ -449,23 +468,23 @@ public final class Arbiter {
                         tracker.isLogUnconfirmed() && waitedNanos < (tracker.isLogOutdated() ? 4 : 1) * leaseNanos);
     }
 
-    /** Every group that the log names or an agent has reported. */
+    /** Every group that is in the log or was reported by an agent. */
     public SortedSet<String> groups() {
         return trackers.groupNames(state);
     }
 
-    /** The groups that may have changed since this time. All others have rested. */
+    /** The groups that may have changed since this time. All others were backing off throughout. */
     public List<String> activeSince(long nanos) {
         return trackers.activeSince(nanos).stream().map(GroupTracker::name).toList();
     }
 
-    /** True if the group has had no news for a while; see {@link EvaluationBackoff#isQuiet}. */
+    /** True if the group has not changed for a while; see {@link EvaluationBackoff#isQuiet}. */
     boolean isQuiet(String group, long nowNanos) {
         GroupTracker tracker = trackers.get(group);
         return tracker != null && tracker.backoff().isQuiet(nowNanos);
     }
 
-    /** True if the group has had no news since before the given time; see {@link EvaluationBackoff#isQuietSince}. */
+    /** True if the group has not changed since before the given time; see {@link EvaluationBackoff#isQuietSince}. */
     public boolean isQuietSince(String group, long nanos) {
         GroupTracker tracker = trackers.get(group);
         return tracker != null && tracker.backoff().isQuietSince(nanos);
@@ -475,7 +494,7 @@ public final class Arbiter {
         return timeouts;
     }
 
-    /** True if the group is among {@link #groups}, which takes longer. */
+    /** True if the group is in {@link #groups}; cheaper than building that set. */
     public boolean isKnownGroup(String group) {
         return trackers.isKnown(state, group);
     }
@@ -486,15 +505,15 @@ public final class Arbiter {
         return tracker == null ? Collections.emptySortedMap() : tracker.reports();
     }
 
-    /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
+    /** Describes the recent report of each node of a clustered member; empty if the member is a single server. */
     public List<String> describeNodes(String group, String member, long nowNanos) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null ? List.of() : tracker.describeNodes(member, nowNanos);
     }
 
-    // What agents are told.
+    // Responses to agents.
 
-    /** The whole goal of a member; null if nothing was heard of the member, or its goal can't be determined yet. */
+    /** The full goal of a member; null if the member has not reported or its goal cannot be determined yet. */
     public @Nullable Goal goal(String group, String member) {
         GroupTracker tracker = trackers.get(group);
         return tracker == null || state.isOwnedElsewhere(group)
@@ -509,12 +528,12 @@ public final class Arbiter {
         return refreshed == null ? goal(group, member) : refreshed;
     }
 
-    /** An answer with a lease went out to a heartbeat that had arrived at this time. */
+    /** Records that a lease was granted in response to a heartbeat that arrived at this time. */
     public void recordLeaseGrant(String group, String member, Goal goal, long arrivedNanos) {
         trackers.getOrCreate(group).recordLeaseGrant(member, goal, arrivedNanos);
     }
 
-    /** Everything a rule may look at, as if it were the group's turn. */
+    /** The input of the rules, as if no group with a higher priority were waiting for a switch slot. */
     public GroupSnapshot snapshot(String name, long nowNanos, long timestampMillis) {
         return snapshot(name, true, nowNanos, timestampMillis);
     }
@@ -534,7 +553,7 @@ public final class Arbiter {
                         state.sites()),
                 new SwitchActivity(
                         inPriorityOrder,
-                        // Of no interest while nobody wants groups moved.
+                        // Only needed when site settings may move groups.
                         state.sites().isEmpty() ? 0 : switchLimiter.otherSwitches(name, nowNanos),
                         switchLimiter.queuedCount(),
                         tracker.abortedNanos(),

@@ -10,24 +10,32 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * Decides when a group needn't be judged. A leader can't run all rules on thousands of groups at each heartbeat.
+ * Decides when the evaluation of a group can be skipped. A leader cannot run all rules on thousands of groups at each
+ * heartbeat.
  *
- * <p>A group rests only while its primary is heard of and open, and no switch is under way, wanted or due. News ends the rest at once: an
- * entry, or a heartbeat that differs in more than its figures. Otherwise a rest lasts at most as long as there has been no news. It
- * ends before any member can have fallen silent. So what time or figures alone bring about is seen at most one silence late.
+ * <p>A group backs off only while its primary is reachable and writable and no switch is in progress, requested or due.
+ * A change ends the backoff immediately: a log entry, or a heartbeat that differs in more than its progress values.
+ * Otherwise a backoff lasts at most as long as the group has been unchanged, and ends before any member can time out.
+ * Conditions that depend only on time or progress values are thus detected at most one heartbeat timeout late.
  *
- * <p>A group in which nothing at all is amiss rests on while all its members are heard, and none lags. Its rules are run every {@value
- * #MAX_BACKOFF_TIMEOUTS} silences.
+ * <p>A fully healthy group extends its backoff while all members are reachable and none lags. Its rules run every
+ * {@value #MAX_BACKOFF_TIMEOUTS} heartbeat timeouts.
  *
- * <p>A rest only delays a decision. No decision rests on anything that was found before. Confined to the arbiter's thread.
+ * <p>A backoff only delays a decision; no decision uses the result of an earlier evaluation. Confined to the arbiter's
+ * thread.
  */
 final class EvaluationBackoff {
     private static final int MAX_BACKOFF_TIMEOUTS = 4;
 
-    /** A lag from which on the group is judged in each silence, in ms; or else half of what readers bear. */
+    /**
+     * Above this lag, or half the maximum read lag if that is lower, the group is evaluated once per heartbeat timeout.
+     */
     private static final int LAG_THRESHOLD_MILLIS = 1_000;
 
-    /** The share of the time without news that a rest may last, in percent. Groups differ in it, so that their rests end apart. */
+    /**
+     * Backoff duration as a percentage of the time without changes. Varies by group so that backoffs do not end
+     * together.
+     */
     private final int backoffPercent;
 
     private final long heartbeatTimeoutNanos;
@@ -37,7 +45,7 @@ final class EvaluationBackoff {
     private int freshMembers;
     private boolean allFresh;
 
-    /** Until when the rest may go on without the rules being run. */
+    /** The limit up to which the backoff can be extended without running the rules. */
     private long maxUntilNanos = Long.MIN_VALUE;
 
     EvaluationBackoff(String group, long heartbeatTimeoutNanos) {
@@ -45,7 +53,7 @@ final class EvaluationBackoff {
         this.heartbeatTimeoutNanos = heartbeatTimeoutNanos;
     }
 
-    /** Something has happened. The group is judged at the next chance, and often for a while. */
+    /** Records a change. The group is evaluated at the next opportunity, and frequently for a while. */
     void reset() {
         lastChangeNanos = Long.MIN_VALUE;
         untilNanos = Long.MIN_VALUE;
@@ -53,10 +61,10 @@ final class EvaluationBackoff {
     }
 
     /**
-     * Lets a rest that has ended go on, if it may.
+     * Extends an expired backoff if possible.
      *
      * @param members the latest reports of the group's members
-     * @return false if the group is to be judged
+     * @return false if the group must be evaluated
      */
     boolean tryExtend(Collection<ReceivedReport> members, Timeouts timeouts, long nowNanos) {
         long until = maxUntilNanos;
@@ -73,30 +81,34 @@ final class EvaluationBackoff {
         return nowNanos < untilNanos;
     }
 
-    /** True if the group rests, and has had no news for a silence. Its members' goals are then the same from answer to answer. */
+    /**
+     * True if the group is backing off and has not changed for a heartbeat timeout. Its members' goals are then
+     * constant.
+     */
     boolean isQuiet(long nowNanos) {
         return isActive(nowNanos) && nowNanos - lastChangeNanos >= heartbeatTimeoutNanos;
     }
 
-    /** True if the group may rest and has had no news since before the given time. */
+    /** True if the group may back off and has not changed since before the given time. */
     boolean isQuietSince(long nanos) {
         return lastChangeNanos != Long.MIN_VALUE && lastChangeNanos < nanos;
     }
 
-    /** True if the group rests, and none of its members is silent. */
+    /** True if the group is backing off and all its members are reachable. */
     boolean allMembersReachable(long nowNanos) {
         return isActive(nowNanos) && allFresh;
     }
 
-    /** True unless the group has rested ever since before this time. */
+    /** True unless the group has been backing off since before this time. */
     boolean wasEvaluatedSince(long nanos) {
         return untilNanos == Long.MIN_VALUE || lastEvaluatedNanos >= nanos;
     }
 
     /**
-     * The rules were run on this view. A rest begins if it may; a decision that they made is news, and ends it.
+     * Records that the rules ran on this snapshot, and starts a backoff if possible. A resulting decision is a change
+     * and ends it.
      *
-     * @param allSkipped true if no rule acts, or holds anything back
+     * @param allSkipped true if no rule fired or blocked
      */
     void onEvaluated(GroupSnapshot snapshot, boolean allSkipped) {
         long now = snapshot.nowNanos();
@@ -129,7 +141,10 @@ final class EvaluationBackoff {
                 : Long.MIN_VALUE;
     }
 
-    /** True if no member waits to follow or to serve, and no order falls due. The nodes of a cluster fall silent one by one. */
+    /**
+     * True if every member is in sync and serving, and no deadline is near. False for clustered members, whose nodes
+     * time out one by one.
+     */
     private static boolean isFullyHealthy(GroupSnapshot snapshot, Group group) {
         return !group.positionKind().streamed()
                 && snapshot.reports().size() == group.members().size()

@@ -19,11 +19,13 @@ import org.haarbiter.master.core.state.ServingMembers;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leader's decisions that concern no single group of databases: where clients are sent, endpoints, removed names, and the ends
- * of pauses. One entry of each kind is committed at a time. Confined to the arbiter's thread.
+ * The leader's decisions that concern no single database group: serving members, endpoints, DNS record removal and
+ * pause expiry. Only one entry of each kind is in flight at a time. Confined to the arbiter's thread.
  */
 final class FleetController {
-    /** A master's report on endpoints counts for this many silences. Each master is asked more than once in a silence. */
+    /**
+     * Lifetime of a master's endpoint report, in heartbeat timeouts. Each master is polled more than once per timeout.
+     */
     private static final int VOTE_TTL_TIMEOUTS = 2;
 
     private final EndpointVotes votes;
@@ -31,19 +33,19 @@ final class FleetController {
     /** True while a change of the members that serve clients is being committed. */
     private boolean servingPending;
 
-    /** The end of the fleet's pause, or of a site's, is being committed. */
+    /** True while the expiry of a fleet or site pause is being committed. */
     private boolean resumePending;
 
     /** True while a change of the endpoints' state is being committed. */
     private boolean endpointUpdatePending;
 
-    /** A master has spoken of endpoints since they were last judged. */
+    /** True if an endpoint report has arrived since the last evaluation. */
     private boolean hasNewReports;
 
-    /** Names of removed endpoints that no DNS server shows, with the index of their removal. */
+    /** Removed endpoint groups whose records are gone from every DNS server, with the log index of the removal. */
     private final TreeMap<String, Long> removedEndpointNames = new TreeMap<>();
 
-    /** Names of forgotten groups that no DNS server shows, with the epoch of the forgetting. */
+    /** Deleted groups whose records are gone from every DNS server, with the epoch of the tombstone. */
     private final TreeMap<String, Long> removedGroupNames = new TreeMap<>();
 
     FleetController(Timeouts timeouts, Masters masters) {
@@ -57,7 +59,7 @@ final class FleetController {
         onProposalEnded();
     }
 
-    /** Records that an entry for no single group was committed or refused, so that another such entry may be decided on. */
+    /** Records that a fleet-level entry was committed or rejected, so that the next one can be proposed. */
     void onProposalEnded() {
         servingPending = false;
         endpointUpdatePending = false;
@@ -68,14 +70,14 @@ final class FleetController {
         return servingPending;
     }
 
-    /** The entry for groups whose clients are to be sent elsewhere; null for none. */
+    /** The entry for groups whose serving members change; null if there are none. */
     @Nullable
     LogEntry servingEntry(SortedMap<String, ServingMembers> changes, long timestampMillis) {
         servingPending = !changes.isEmpty();
         return servingPending ? new DnsEntries.ServingChanged(changes, timestampMillis) : null;
     }
 
-    /** Ends a pause of the fleet or of a site that was set for a while; null where there is none to end. */
+    /** Ends an expired pause of the fleet or a site; null if there is none. */
     @Nullable
     LogEntry expirePause(ClusterState state, long timestampMillis) {
         if (resumePending) {
@@ -94,7 +96,9 @@ final class FleetController {
         return entry;
     }
 
-    /** Records that every DNS server was read back. Returns true if the names were those of endpoints or of a forgotten group. */
+    /**
+     * Records a verification on every DNS server. Returns true if it concerned an endpoint group or a deleted group.
+     */
     boolean onDnsVerified(ClusterState state, String group, long epoch, SortedSet<String> removedNames) {
         if (state.endpoints().containsKey(group) || state.removedEndpoints().containsKey(group)) {
             if (removedNames.contains(group)) {
@@ -114,7 +118,7 @@ final class FleetController {
         hasNewReports = true;
     }
 
-    /** Judges the endpoints, or notes which names have left the DNS; null where nothing changes. */
+    /** Evaluates the endpoints, or records removed DNS names; null if nothing changes. */
     @Nullable
     LogEntry evaluate(ClusterState state, long nowNanos, long timestampMillis) {
         if (endpointUpdatePending) {

@@ -5,7 +5,10 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps a fault in the rules for one group from stopping the decisions on all others. Confined to the arbiter's thread. */
+/**
+ * Prevents an exception in the rules of one group from stopping decisions for the others. Confined to the arbiter's
+ * thread.
+ */
 final class GroupErrorIsolation {
     private final GroupTrackers trackers;
     private final TreeMap<String, RuntimeException> errors = new TreeMap<>();
@@ -15,8 +18,8 @@ final class GroupErrorIsolation {
     }
 
     /**
-     * Judges one group in isolation. Members may report anything, and a report that makes a rule fail must not keep other groups from
-     * being judged. The failed group is judged again once its agents have reported anew.
+     * Evaluates one group in isolation. Reports are untrusted, and one that makes a rule throw must not affect other
+     * groups. The failed group is evaluated again after its agents have sent new reports.
      */
     <T> @Nullable T runIsolated(String group, Supplier<@Nullable T> evaluation) {
         try {
@@ -31,7 +34,7 @@ final class GroupErrorIsolation {
         }
     }
 
-    /** The faults since the last call, by group name. */
+    /** The errors since the last call, by group name. */
     SortedMap<String, RuntimeException> takeErrors() {
         TreeMap<String, RuntimeException> copy = new TreeMap<>(errors);
         errors.clear();

@@ -36,15 +36,14 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One master's knowledge of one group besides the log: its agents' reports, and the times of events. Confined to the arbiter's
- * thread.
+ * One master's soft state for one group: the agents' reports and event timestamps. Confined to the arbiter's thread.
  */
 final class GroupTracker {
     private final String name;
     private final Timeouts timeouts;
     private final long heartbeatTimeoutNanos;
 
-    /** A commit that has waited this long is news: a rule acts on it at twice this time. */
+    /** A commit wait of this length ends the backoff, because a rule fires at twice this time. */
     private final long longCommitWaitMillis;
 
     private final EvaluationBackoff backoff;
@@ -54,10 +53,10 @@ final class GroupTracker {
     private final UnattachedAgents unattached = new UnattachedAgents();
     private final TreeMap<String, ReceivedReport> reports = new TreeMap<>();
 
-    /** The sightings of the members that are clusters of several servers. */
+    /** Aggregates the node reports of members that are clusters of several servers. */
     private final TreeMap<String, NodeReportAggregator> clusterAggregators = new TreeMap<>();
 
-    /** The lengths of each member's gaps between heartbeats, in ns. */
+    /** The longest recent gap between each member's heartbeats, in ns. */
     private final LinkedHashMap<String, WindowedMax> heartbeatGaps = new LinkedHashMap<>();
 
     private final TreeMap<String, Long> leaseGrantedNanos = new TreeMap<>();
@@ -66,10 +65,10 @@ final class GroupTracker {
     private final SwitchTimes switchTimes = new SwitchTimes();
     private final RejoinBackoff rejoinBackoff = new RejoinBackoff();
 
-    /** The group as the log has it; null while it isn't adopted. */
+    /** The group's replicated state; null until it is adopted. */
     private @Nullable Group adopted;
 
-    /** The entry that was decided on and is being committed. */
+    /** The proposed entry that is being committed. */
     private @Nullable LogEntry pending;
 
     private long nextEvaluationNanos = Long.MAX_VALUE;
@@ -77,16 +76,16 @@ final class GroupTracker {
     private @Nullable Phase phase;
     private long phaseSinceNanos;
 
-    /** When a planned switch was last given up. */
+    /** When a switchover was last aborted. */
     private long abortedNanos = Long.MIN_VALUE;
 
     /**
-     * The arrival time of the newest heartbeat whose answer let the primary's commits wait for fewer acknowledgements than wanted. Or
-     * else the time at which the log began to say so.
+     * Arrival time of the latest heartbeat whose response let the primary require fewer acks than desired, or the time
+     * at which the log lowered the required acks, whichever is later.
      */
     private long acksLoweredNanos = Long.MIN_VALUE;
 
-    /** Until when the log may have said that commits wait for acknowledgements. */
+    /** The latest time at which the log may have required acks for commits. */
     private long semiSyncUntilNanos = Long.MIN_VALUE;
 
     private long overridesSinceNanos;
@@ -113,7 +112,7 @@ final class GroupTracker {
         return name;
     }
 
-    /** The group as the log has it; null while it isn't adopted. */
+    /** The group's replicated state; null until it is adopted. */
     @Nullable
     Group group() {
         return adopted;
@@ -123,7 +122,7 @@ final class GroupTracker {
         return backoff;
     }
 
-    // What agents say.
+    // Agent reports.
 
     /**
      * Records a heartbeat.
@@ -207,12 +206,12 @@ final class GroupTracker {
         return null;
     }
 
-    /** True if the heartbeat comes from the agent process whose reports count. */
+    /** True if the heartbeat comes from the current agent session. */
     boolean accepts(Heartbeat heartbeat) {
         return heartbeatFilter.isCurrentSession(heartbeat);
     }
 
-    /** The sighting of the whole member that follows from one agent's sighting; null if that tells nothing about the member. */
+    /** The member-level report derived from one agent's report; null if that gives no information about the member. */
     private @Nullable MemberReport aggregate(MemberReport report, long arrivedNanos) {
         return report.node() == null
                 ? report
@@ -224,7 +223,7 @@ final class GroupTracker {
     private boolean isSignificantChange(ReceivedReport previous, MemberReport report, long arrivedNanos) {
         return arrivedNanos - previous.arrivedNanos() >= heartbeatTimeoutNanos
                 || report.waitingMillis() > longCommitWaitMillis
-                // A rule may wait for the position of a member that is cut off.
+                // A rule may be waiting for the position of a member whose receiver has stopped.
                 || (!report.receiving()
                         && !report.writable()
                         && !report.received().equals(previous.report().received()))
@@ -265,12 +264,12 @@ final class GroupTracker {
         return epochs.blocksDecisions(adopted);
     }
 
-    /** True if an agent has reported a decision that the log lacks. */
+    /** True if an agent has reported a decision that is missing from the log. */
     boolean isLogOutdated() {
         return adopted != null && !epochs.unknownTo(adopted).isEmpty();
     }
 
-    /** Forgets the members' reports, after they made a rule fail. A report counts again only once its member has repeated it. */
+    /** Discards the members' reports after they made a rule throw. Only reports that arrive afterwards are used. */
     void clearReports() {
         backoff.reset();
         reports.keySet().forEach(highWaterMarks::forget);
@@ -288,7 +287,7 @@ final class GroupTracker {
         return !reports.isEmpty() || !unattached.isEmpty();
     }
 
-    /** True if nothing was heard since the given time, and nothing is being committed. */
+    /** True if no report has arrived since the given time and no entry is being committed. */
     boolean isIdleSince(long nanos) {
         return pending == null && reports.values().stream().allMatch(lastReport -> lastReport.arrivedNanos() <= nanos);
     }
@@ -307,7 +306,7 @@ final class GroupTracker {
         return history;
     }
 
-    /** The agents' other statements, besides each member's latest report. */
+    /** The data derived from heartbeats, other than each member's latest report. */
     AgentReports agentReports(long nowNanos) {
         return new AgentReports(
                 unattached.reportsSince(nowNanos - heartbeatTimeoutNanos),
@@ -317,7 +316,7 @@ final class GroupTracker {
                 epochs);
     }
 
-    /** The recent reports of the agents of a cluster member's nodes, one for each node; empty if the member is a single server. */
+    /** Describes the recent report of each node of a clustered member; empty if the member is a single server. */
     List<String> describeNodes(String member, long nowNanos) {
         NodeReportAggregator aggregator = clusterAggregators.get(member);
         return aggregator == null ? List.of() : aggregator.describeNodes(nowNanos - heartbeatTimeoutNanos);
@@ -344,18 +343,19 @@ final class GroupTracker {
         return maxGaps;
     }
 
-    // What the log says.
+    // Log updates.
 
     /**
-     * Takes the group's new state after the log has advanced.
+     * Installs the group's new state after log entries were applied.
      *
-     * @return whether the group is in another phase, or under another epoch
+     * @return whether the phase or the epoch changed
      */
     boolean onApplied(Group group, long nowNanos) {
         Group previous = adopted;
         adopted = group;
         if (previous == null && epochs.hasForeignAgent(group)) {
-            // A restarted master hears agents before it has applied its log. The group's own agents will report again.
+            // A restarted master receives heartbeats before it has applied its log. The group's own agents will report
+            // again.
             heartbeatFilter = new HeartbeatFilter();
             epochs = new EpochReports();
             clearReports();
@@ -395,7 +395,7 @@ final class GroupTracker {
         rejoinBackoff.trackChanges(previous, group, nowNanos);
         for (String member : previous.members().keySet()) {
             if (!group.members().containsKey(member)) {
-                // What lease it may still have stays known.
+                // Keep leaseGrantedNanos: the member may still hold a lease.
                 reports.remove(member);
                 highWaterMarks.forget(member);
                 clusterAggregators.remove(member);
@@ -408,7 +408,7 @@ final class GroupTracker {
             servingRejoinNanos = nowNanos;
         }
         if (!previous.dns().classes().equals(group.dns().classes())) {
-            // What was read back before tells nothing of what is wanted now.
+            // The earlier verification does not apply to the new desired records.
             removedNames = Collections.emptySortedSet();
         }
         boolean rebuildOrdered = !group.members().equals(previous.members())
@@ -421,9 +421,9 @@ final class GroupTracker {
         }
     }
 
-    // What this master does.
+    // Actions of this master.
 
-    /** This master leads from here on, and doesn't know what an earlier leader did meanwhile. */
+    /** Called when this master becomes the leader. It does not know what an earlier leader did in the meantime. */
     void onLeaderStarted() {
         backoff.reset();
         leaseGrantedNanos.clear();
@@ -432,7 +432,7 @@ final class GroupTracker {
         hookVeto = null;
     }
 
-    /** An answer with a lease went out to a heartbeat that had arrived at this time. */
+    /** Records that a lease was granted in response to a heartbeat that arrived at this time. */
     void recordLeaseGrant(String member, Goal goal, long arrivedNanos) {
         Group group = adopted;
         leaseGrantedNanos.merge(member, arrivedNanos, Math::max);
@@ -447,7 +447,7 @@ final class GroupTracker {
         return pending;
     }
 
-    /** True if the entry that is being committed removes the member from the group, or leaves it behind. */
+    /** True if the pending entry removes the member or marks it out of sync. */
     private boolean isBeingRemoved(String member) {
         return (pending instanceof MemberEntries.MemberOutOfSync outOfSync
                         && outOfSync.member().equals(member))
@@ -468,7 +468,7 @@ final class GroupTracker {
         pending = null;
     }
 
-    /** When the group is to be looked at again, though nothing may be heard until then; {@link Long#MAX_VALUE} for no such time. */
+    /** When the group must be evaluated again even without a heartbeat; {@link Long#MAX_VALUE} if not scheduled. */
     long nextEvaluationNanos() {
         return nextEvaluationNanos;
     }
@@ -477,7 +477,7 @@ final class GroupTracker {
         nextEvaluationNanos = nanos;
     }
 
-    /** Records that every DNS server was read back with the names of this epoch, and without the removed names. */
+    /** Records that every DNS server was verified to have the records of this epoch and none of the removed names. */
     void onDnsVerified(long verifiedEpoch, SortedSet<String> absentNames, long nowNanos) {
         if (dnsEpoch < verifiedEpoch || !removedNames.equals(absentNames)) {
             backoff.reset();
@@ -493,7 +493,9 @@ final class GroupTracker {
         hookVeto = veto;
     }
 
-    /** The members that clients may be sent to, and their addresses. Anything that has changed too often lately stays as it is. */
+    /**
+     * The members that may serve clients, and their addresses. Changes are suppressed for members that are flapping.
+     */
     ServingMembers selectServing(GroupSnapshot snapshot) {
         long now = snapshot.nowNanos();
         boolean mayRejoin = now - servingRejoinNanos >= ServingSelector.REJOIN_DELAY_TIMEOUTS * heartbeatTimeoutNanos;
@@ -504,7 +506,7 @@ final class GroupTracker {
         return abortedNanos;
     }
 
-    /** The part of this memory that rules may look at. */
+    /** The part of this tracker's state that is exposed to the rules. */
     GroupTimestamps timestamps(long nowNanos) {
         Group group = adopted;
         ReceivedReport candidate =
@@ -533,7 +535,7 @@ final class GroupTracker {
     @Nullable
     Goal goal(String member, long term) {
         ReceivedReport lastReport = reportOf(member);
-        // One that is being taken off may have come back meanwhile: it must not follow, and acknowledge.
+        // A member that is being removed may have returned in the meantime. It must not replicate and send acks.
         if (lastReport == null || isBeingRemoved(member) || waitsForPrimary(member)) {
             return null;
         }
@@ -551,8 +553,9 @@ final class GroupTracker {
     }
 
     /**
-     * True if the primary of a group that has just moved here still has the other cluster's goal. It may be asking its peers for a lease.
-     * One that knew the new epoch first would refuse, and the primary would be fenced for nothing.
+     * True if the primary of a group that just moved here still has the other arbiter cluster's goal. It may be
+     * requesting a peer lease. A peer that learned the new epoch first would deny it, and the primary would be fenced
+     * needlessly.
      */
     private boolean waitsForPrimary(String member) {
         Group group = adopted;

@@ -14,9 +14,9 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
-/** The memories of all groups, in the order in which this master learnt of them. Confined to the arbiter's thread. */
+/** The trackers of all groups, in creation order. Confined to the arbiter's thread. */
 final class GroupTrackers {
-    /** Reports about members that the log doesn't name are forgotten once their agents have been silent for this long. */
+    /** Reports of members that are not in the log expire after this time without a heartbeat. */
     private static final long EXPIRY_NANOS = Timeouts.nanos(600_000);
 
     private static final Comparator<GroupTracker> BY_PRIORITY =
@@ -39,7 +39,7 @@ final class GroupTrackers {
         return trackers.get(group);
     }
 
-    /** The group's memory; a new one if there is none yet. */
+    /** The group's tracker, created if absent. */
     GroupTracker getOrCreate(String group) {
         GroupTracker tracker = trackers.get(group);
         if (tracker == null) {
@@ -58,8 +58,8 @@ final class GroupTrackers {
     }
 
     /**
-     * Forgets agents that never reached their servers, and groups that were never adopted, once they are silent. They would otherwise be
-     * listed until this master ends, though nobody runs them any more.
+     * Drops unattached agents and never-adopted groups after their heartbeats stop. They would otherwise be listed
+     * until this master exits.
      */
     void expireIdle(ClusterState state, long listeningSinceNanos, long nowNanos) {
         long heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
@@ -69,14 +69,14 @@ final class GroupTrackers {
             if (tracker.group() != null) {
                 return false;
             }
-            // The agents of a group that has moved are meant to fall silent here.
+            // The agents of a group that has moved to another arbiter cluster are expected to stop reporting here.
             return state.isOwnedElsewhere(tracker.name())
                     ? tracker.isIdleSince(nowNanos - heartbeatTimeoutNanos)
                     : listenedLongEnough && tracker.isIdleSince(nowNanos - EXPIRY_NANOS);
         });
     }
 
-    /** The groups that don't rest, the most important first. */
+    /** The groups that are not backing off, in priority order. */
     List<GroupTracker> dueForEvaluation(ClusterState state, long nowNanos) {
         state.registered().keySet().forEach(this::getOrCreate);
         List<GroupTracker> due = new ArrayList<>();
@@ -89,7 +89,7 @@ final class GroupTrackers {
         return due;
     }
 
-    /** The groups that may have changed since this time: they don't rest, or were judged since. */
+    /** The groups that may have changed since this time: they are not backing off, or were evaluated since. */
     List<GroupTracker> activeSince(long nanos) {
         List<GroupTracker> active = new ArrayList<>();
         for (GroupTracker tracker : trackers.values()) {
@@ -100,7 +100,7 @@ final class GroupTrackers {
         return active;
     }
 
-    /** Every group that the log names or an agent has reported. */
+    /** Every group that is in the log or was reported by an agent. */
     SortedSet<String> groupNames(ClusterState state) {
         TreeSet<String> names = new TreeSet<>(state.groups().keySet());
         names.addAll(state.registered().keySet());

@@ -22,27 +22,27 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which heartbeats may be answered, and when. Every lease relies on this class: a leader that was replaced, and doesn't know
- * it yet, must renew no lease.
+ * Decides which heartbeats get a response, and when. Lease safety depends on this class: a deposed leader that has not
+ * noticed yet must not renew a lease.
  *
- * <p>A heartbeat is answered only after a quorum has confirmed, later than the heartbeat arrived, that this master leads. Two things
- * prove that: a round in which the quorum is asked, and the commit of an entry proposed after the heartbeat arrived. One proof
- * serves many heartbeats, so its cost doesn't grow with the number of agents.
+ * <p>A response is sent only after a quorum has confirmed this master's leadership, later than the heartbeat arrived.
+ * Either a confirmation round or the commit of an entry proposed after the arrival proves that. One confirmation covers
+ * many heartbeats, so its cost does not grow with the number of agents.
  *
- * <p>The master's loop and the simulator drive this class, each with a queue, a clock and a log of its own. After each event they
- * send {@link #takeResponses}, and ask {@link #maybeStartRound} whether a round is to begin. Confined to the arbiter's thread.
+ * <p>The master's loop and the simulator drive this class, each with its own queue, clock and log. After each event
+ * they send {@link #takeResponses} and call {@link #maybeStartRound}. Confined to the arbiter's thread.
  *
- * @param <P> the way back to an agent
+ * @param <P> the return path to an agent
  */
 public final class HeartbeatResponder<P> {
 
-    /** An answer that may be sent now. Dropping it costs nothing: the next one says it all again. */
+    /** A response that is ready to send. Dropping it is harmless: the next one repeats the full goal. */
     public record Reply<P>(P path, HeartbeatResponse respond) {}
 
-    /** A heartbeat that waits for its answer. */
+    /** A heartbeat that awaits its response. */
     private record PendingHeartbeat<P>(AgentState<P> agent, long session, long sequence, long arrivedNanos, P path) {}
 
-    /** One agent's heartbeats and answers. */
+    /** One agent's heartbeats and responses. */
     private static final class AgentState<P> {
         final String group;
         final String member;
@@ -51,11 +51,11 @@ public final class HeartbeatResponder<P> {
         @Nullable
         PendingHeartbeat<P> latest;
 
-        /** The newest heartbeat that is to be answered, and that no round has been begun for. */
+        /** The latest heartbeat that needs a response and is not part of a round yet. */
         @Nullable
         PendingHeartbeat<P> unanswered;
 
-        /** The last answer of this master, while it leads. */
+        /** The last response sent in the current leadership. */
         @Nullable
         SentResponse lastSent;
 
@@ -66,9 +66,9 @@ public final class HeartbeatResponder<P> {
         }
     }
 
-    /** The last answer that an agent got, with the arrival of the heartbeat that it answered. */
+    /** The last response to an agent, with the arrival time of the corresponding heartbeat. */
     private record SentResponse(long session, long arrivedNanos, Goal goal) {
-        /** True if the agent would do something else, or look for something else, if it were answered now. */
+        /** True if a response sent now would change what the agent does or waits for. */
         boolean differsFrom(PendingHeartbeat<?> pending, Goal currentGoal) {
             return session != pending.session()
                     || goal.epoch() != currentGoal.epoch()
@@ -78,7 +78,7 @@ public final class HeartbeatResponder<P> {
         }
     }
 
-    /** An entry that is being committed, with the heartbeats that its commit answers. */
+    /** An entry that is being committed, with the heartbeats that its commit confirms. */
     public final class Proposal {
         private final String group;
         private final List<PendingHeartbeat<P>> heartbeats;
@@ -89,7 +89,9 @@ public final class HeartbeatResponder<P> {
         }
     }
 
-    /** A round in which a quorum is asked whether this master leads, with the heartbeats that had arrived before it began. */
+    /**
+     * A round in which a quorum confirms this master's leadership, with the heartbeats that arrived before it started.
+     */
     public final class ConfirmationRound {
         private final long term;
         private final List<PendingHeartbeat<P>> heartbeats;
@@ -99,7 +101,7 @@ public final class HeartbeatResponder<P> {
             this.heartbeats = List.copyOf(heartbeats);
         }
 
-        /** The term in which this master believes to lead. */
+        /** The term whose leadership is being confirmed. */
         public long term() {
             return term;
         }
@@ -110,8 +112,9 @@ public final class HeartbeatResponder<P> {
     private final long steadyGapNanos;
 
     /**
-     * How long a replica of a quiet group may go without an answer. It holds no lease, and its goal stays the same. Sending an answer
-     * costs the kernel four times as much as reading a heartbeat. An agent pings after two thirds of a silence at the earliest.
+     * How long a replica of a quiet group may go without a response. It holds no lease, and its goal is constant.
+     * Sending a response costs the kernel four times as much as reading a heartbeat. An agent pings after two thirds of
+     * the heartbeat timeout at the earliest.
      */
     private final long replicaResponseGapNanos;
 
@@ -121,16 +124,16 @@ public final class HeartbeatResponder<P> {
     /** The agents that have an {@link AgentState#unanswered} heartbeat. */
     private final LinkedHashSet<AgentState<P>> unanswered = new LinkedHashSet<>();
 
-    /** Those of them that {@link #maybeStartRound} hasn't looked at yet, unless their groups are quiet. */
+    /** The agents of non-quiet groups whose latest heartbeat {@link #maybeStartRound} has not checked yet. */
     private LinkedHashSet<AgentState<P>> unchecked = new LinkedHashSet<>();
 
     /** The open proposals by group, in the order in which they were proposed and will be committed. */
     private final TreeMap<String, ArrayDeque<Proposal>> proposals = new TreeMap<>();
 
     /**
-     * Heartbeats that a round confirmed while a decision on their group was being committed, by group and agent. An immediate answer
-     * would carry the old goal. The commit answers an older heartbeat, so the agent would then take that answer for outdated. It would
-     * learn the new goal only with its next heartbeat.
+     * Heartbeats that a round confirmed while a decision on their group was being committed, by group and agent. An
+     * immediate response would carry the old goal. The commit responds to an older heartbeat, so the agent would then
+     * discard that response as stale and learn the new goal only with its next heartbeat.
      */
     private final TreeMap<String, TreeMap<String, PendingHeartbeat<P>>> confirmed = new TreeMap<>();
 
@@ -140,10 +143,11 @@ public final class HeartbeatResponder<P> {
     private long roundStartNanos = Long.MIN_VALUE / 2;
 
     /**
-     * Creates an instance that answers no heartbeat until this master leads.
+     * Creates an instance that sends no responses until this master is the leader.
      *
-     * @param switchGapNanos the least time between the beginnings of two rounds while an agent of a group in a switch waits for news
-     * @param steadyGapNanos the least such time while no agent waits: a lease is long, and fewer rounds spare every master's processor
+     * @param switchGapNanos minimum time between round starts while an agent of a switching group waits for a new goal
+     * @param steadyGapNanos minimum time between round starts otherwise; leases are long, and fewer rounds save CPU on
+     *     every master
      */
     public HeartbeatResponder(Arbiter arbiter, long switchGapNanos, long steadyGapNanos) {
         this.arbiter = arbiter;
@@ -153,14 +157,14 @@ public final class HeartbeatResponder<P> {
     }
 
     /**
-     * Records a heartbeat. Its group is to be decided on next.
+     * Records a heartbeat. The caller evaluates its group next.
      *
      * @return the reason why the heartbeat is rejected; null if it is accepted
      */
     public @Nullable Problem recordHeartbeat(Heartbeat heartbeat, long arrivedNanos, P path) {
         Problem rejection = arbiter.recordHeartbeat(heartbeat, arrivedNanos);
         if (rejection != null || !heartbeat.report().serverReached() || !arbiter.accepts(heartbeat)) {
-            // An agent that doesn't reach its server could keep no promise that an answer would ask of it.
+            // An agent that is not connected to its server could not enforce a goal.
             return rejection;
         }
         MemberReport report = heartbeat.report();
@@ -182,7 +186,7 @@ public final class HeartbeatResponder<P> {
         return null;
     }
 
-    /** True if the agent has accepted a replica's goal of this leader, and was answered lately. */
+    /** True if the agent has accepted a replica goal from this leader and received a response recently. */
     private boolean maySkipResponse(@Nullable SentResponse lastSent, MemberReport report, long arrivedNanos) {
         return lastSent != null
                 && lastSent.goal().role() == TargetRole.REPLICA
@@ -214,14 +218,14 @@ public final class HeartbeatResponder<P> {
         return heartbeats;
     }
 
-    /** An entry about this group, or about the fleet where empty, is proposed right after this call. */
+    /** Call immediately before proposing an entry for this group. An empty name means the fleet. */
     public Proposal onProposed(String group) {
         Proposal proposal = new Proposal(group, latestHeartbeats(group));
         proposals.computeIfAbsent(group, g -> new ArrayDeque<>()).add(proposal);
         return proposal;
     }
 
-    /** Records that a proposal has failed, or that its outcome is unknown. Such a proposal proves nothing. */
+    /** Records that a proposal failed or has an unknown outcome. It does not confirm leadership. */
     public void onProposalFailed(Proposal proposal) {
         arbiter.onProposalEnded(proposal.group);
         ArrayDeque<Proposal> queue = proposals.get(proposal.group);
@@ -232,15 +236,15 @@ public final class HeartbeatResponder<P> {
     }
 
     /**
-     * Records that an entry about this group was committed; {@link Arbiter#onApplied} has the state after the entry. A leader commits only
-     * its own proposals, in the order of proposal.
+     * Records that an entry for this group was committed. {@link Arbiter#onApplied} must already have the resulting
+     * state. A leader commits only its own proposals, in order.
      */
     public void onCommitted(String group) {
         if (!arbiter.isLeader()) {
             return;
         }
         arbiter.onProposalEnded(group);
-        // Another one may have been proposed since: its commit alone proves anything to those that came in between.
+        // Only the oldest proposal is committed. Heartbeats that arrived after it need the commit of a later one.
         ArrayDeque<Proposal> queue = proposals.get(group);
         Proposal proposal = queue == null ? null : queue.poll();
         if (proposal != null) {
@@ -249,15 +253,16 @@ public final class HeartbeatResponder<P> {
         respondToConfirmed(group);
     }
 
-    /** Answers the confirmed heartbeats after a moment has passed. A lease must not wait for a commit that doesn't come. */
+    /** Periodically responds to the confirmed heartbeats, so that a stalled commit does not delay lease renewal. */
     public void tick() {
         List.copyOf(confirmed.keySet()).forEach(this::respondToConfirmed);
     }
 
     /**
-     * Decides whether a quorum is to be asked now if this master still leads.
+     * Decides whether to start a leadership confirmation round now.
      *
-     * @return the round that begins right after this call, and must be passed to {@link #onRoundEnded}; null if no round is to begin
+     * @return the round, which the caller must start immediately and later pass to {@link #onRoundEnded}; null if none
+     *     is due
      */
     public @Nullable ConfirmationRound maybeStartRound(long nowNanos) {
         if (!unchecked.isEmpty()) {
@@ -280,8 +285,8 @@ public final class HeartbeatResponder<P> {
     }
 
     /**
-     * True if an agent of a group in a switch waits for its answer. No agent counts as waiting while a decision is being committed,
-     * since the commit answers too. Each round that is spared leaves processor time for opening the group again.
+     * True if an agent of a switching group is waiting for a new goal. False while a decision is being committed,
+     * because the commit triggers a response too. Each round saved leaves CPU time for completing the switch.
      */
     private boolean hasNewGoal(PendingHeartbeat<P> pending) {
         Group group = arbiter.state().group(pending.agent().group);
@@ -295,9 +300,10 @@ public final class HeartbeatResponder<P> {
     }
 
     /**
-     * A round is over.
+     * Records the result of a round.
      *
-     * @param leadershipConfirmed a quorum has confirmed, after the round had begun, that this master leads in the round's term
+     * @param leadershipConfirmed whether a quorum confirmed, after the round started, that this master leads in the
+     *     round's term
      */
     public void onRoundEnded(ConfirmationRound round, boolean leadershipConfirmed) {
         if (round == activeRound) {
@@ -337,14 +343,14 @@ public final class HeartbeatResponder<P> {
             arbiter.recordLeaseGrant(pending.agent().group, pending.agent().member, goal, pending.arrivedNanos());
         }
         pending.agent().lastSent = new SentResponse(pending.session(), pending.arrivedNanos(), goal);
-        // A commit may have answered it before its turn came.
+        // A commit may have confirmed the heartbeat before a round included it.
         if (Objects.equals(pending, pending.agent().unanswered)) {
             unanswered.remove(pending.agent());
         }
         responses.add(new Reply<>(pending.path(), new HeartbeatResponse(pending.session(), pending.sequence(), goal)));
     }
 
-    /** The answers that may be sent now. Each answer is handed out once. */
+    /** The responses that are ready to send. Each is returned once. */
     public List<Reply<P>> takeResponses() {
         if (responses.isEmpty()) {
             return List.of();
@@ -354,14 +360,14 @@ public final class HeartbeatResponder<P> {
         return ready;
     }
 
-    /** Records that this master leads from now on. Every agent that has sent a heartbeat waits for an answer. */
+    /** Called when this master becomes the leader. Queues a response for every agent that has sent a heartbeat. */
     public void onLeaderStarted(long term, long nowNanos) {
         clearPending();
         arbiter.onLeaderStarted(term, nowNanos);
         agents.keySet().forEach(group -> latestHeartbeats(group).forEach(this::enqueue));
     }
 
-    /** This master leads no more. */
+    /** Called when this master loses leadership. */
     public void onLeaderStopped() {
         arbiter.onLeaderStopped();
         clearPending();

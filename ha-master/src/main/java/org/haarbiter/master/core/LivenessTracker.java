@@ -16,19 +16,20 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks which members this master hears, whether a silence may be its own, and what the other masters say about that. Confined to
- * the arbiter's thread.
+ * Tracks which members this master can reach, whether missing heartbeats may be a local problem, and the other masters'
+ * liveness reports. Confined to the arbiter's thread.
  */
 public final class LivenessTracker {
     /**
-     * A leader listens for this many silences before it concludes that another master hears more. The wait doubles after each handover,
-     * since a member that speaks to one master at a time could move the lead for ever.
+     * Heartbeat timeouts that a leader waits before it concludes that another master reaches more members. The wait
+     * doubles after each transfer, because a member that reports to one master at a time could otherwise cause endless
+     * transfers.
      */
     private static final int TRANSFER_WAIT_TIMEOUTS = 4;
 
     private static final long MAX_WAIT_NANOS = Timeouts.nanos(3_600_000);
 
-    /** The least time between two looks at all members, for each group. A look takes about a tenth of that. */
+    /** Minimum time between two scans of all members, per group. A scan takes about a tenth of that. */
     private static final long SCAN_GAP_NANOS_PER_GROUP = 30_000;
 
     private final long heartbeatTimeoutNanos;
@@ -45,7 +46,7 @@ public final class LivenessTracker {
     /**
      * Starts listening at the given time.
      *
-     * @param trackers the memories of all groups; the arbiter changes them
+     * @param trackers the trackers of all groups; the arbiter modifies them
      */
     LivenessTracker(Timeouts timeouts, Masters masters, GroupTrackers trackers, long nowNanos) {
         this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
@@ -77,12 +78,12 @@ public final class LivenessTracker {
         return leadership;
     }
 
-    /** The time since which this master has listened without a pause of its own. */
+    /** The time since which this master has been receiving heartbeats without a process pause. */
     long listeningSinceNanos() {
         return leadership.listeningSinceNanos();
     }
 
-    /** Detects a pause of this master. A master that didn't run for a while heard nothing meanwhile, so that silence is its own. */
+    /** Detects a process pause of this master. Heartbeats missed during a pause must not count against the members. */
     void detectOwnPause(long nowNanos) {
         if (nowNanos - lastCheckNanos > heartbeatTimeoutNanos / 2) {
             leadership = new Leadership(leadership.term(), leadership.leaderSinceNanos(), nowNanos);
@@ -104,7 +105,7 @@ public final class LivenessTracker {
         return tracker == null ? null : tracker.reportOf(member);
     }
 
-    /** Determines which members this master hears. */
+    /** Determines which members are reachable from this master. */
     void scan(long nowNanos) {
         lastScanNanos = nowNanos;
         TreeSet<MemberName> unreachable = new TreeSet<>();
@@ -137,10 +138,10 @@ public final class LivenessTracker {
     }
 
     /**
-     * Listens anew before one group is judged, if its primary has fallen silent: other primaries may have fallen silent at the same
-     * moment. When hundreds do, one look serves all that fall silent within a short time.
+     * Rescans before a group is evaluated if its primary has just become unreachable, because other primaries may have
+     * timed out at the same moment. When hundreds do, one scan covers all that time out within a short interval.
      *
-     * @return the time until which the group must not be judged; now if it may be
+     * @return the earliest time at which the group may be evaluated; now if there is no need to wait
      */
     long scanIfNeeded(@Nullable Group group, long nowNanos) {
         if (leader
@@ -157,20 +158,21 @@ public final class LivenessTracker {
         return nowNanos;
     }
 
-    /** Why the silence of a group's primary isn't acted upon yet; null where it may be. */
+    /** The reason why failover from the group's unreachable primary must wait; null if it may proceed. */
     @Nullable
     String suspectedPartition(Group group, long nowNanos) {
         return massFailure.blockReason(new MemberName(group.name(), group.primary()), nowNanos);
     }
 
-    /** The reason why this leader suspects itself, when many primaries are silent at once; null if it has no such doubt. */
+    /**
+     * Describes why this leader suspects that it is partitioned, when many primaries time out at once; otherwise null.
+     */
     public @Nullable String massFailureMessage() {
         return leader ? massFailure.message() : null;
     }
 
     /**
-     * The number of members of adopted groups that this leader didn't hear when it last judged all groups. Members under maintenance
-     * don't count.
+     * The number of unreachable members of adopted groups at this leader's last scan, excluding members in downtime.
      */
     public int unreachableCount() {
         return leader
@@ -185,12 +187,15 @@ public final class LivenessTracker {
         return group != null && group.maintenance().downtimes().containsKey(name.member());
     }
 
-    /** The members that the leader should ask each other master about now, by {@link #livenessReport}; empty if there is no need. */
+    /**
+     * The members about which the leader should request a {@link #livenessReport} from each other master now; empty if
+     * none.
+     */
     public SortedSet<MemberName> membersToQuery(long nowNanos) {
         return leader ? massFailure.membersToQuery(nowNanos) : Collections.emptySortedSet();
     }
 
-    /** This master's testimony about members that the leader doesn't hear. */
+    /** This master's liveness report on members that the leader cannot reach. */
     public PeerLivenessReport livenessReport(SortedSet<MemberName> queried, long nowNanos) {
         TreeSet<MemberName> reachable = new TreeSet<>();
         int reachableCount = 0;
@@ -212,9 +217,9 @@ public final class LivenessTracker {
     }
 
     /**
-     * Another master has answered.
+     * Records another master's liveness report.
      *
-     * @param requestedNanos when it was asked, on this master's clock
+     * @param requestedNanos when the report was requested, on this master's clock
      */
     public void recordPeerReport(String master, PeerLivenessReport livenessReport, long requestedNanos, long nowNanos) {
         if (leader && requestedNanos >= leadership.leaderSinceNanos()) {
@@ -222,9 +227,12 @@ public final class LivenessTracker {
         }
     }
 
-    /** The master that should lead instead of this one, since it hears more; null where none does, or one was named lately. */
+    /**
+     * The master that should take over leadership because it reaches more members; null if there is none or one was
+     * returned recently.
+     */
     public @Nullable String betterLeader(long nowNanos) {
-        // Not again at once where it didn't take the lead, nor back and forth.
+        // Do not retry a failed transfer immediately, and do not transfer back and forth.
         long sinceNanos = Math.max(Math.max(leadership.leaderSinceNanos(), listeningSinceNanos()), lastTransferNanos);
         if (nowNanos - lastTransferNanos > 2 * MAX_WAIT_NANOS) {
             transfers = 0;

@@ -8,9 +8,9 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MembershipStatus;
 
 /**
- * Limits how often each member may come back to its group. A member that comes and goes endlessly is no help, and each return is an
- * entry in every master's log. The holder of one agent's key could thus fill the masters' disks. So a member may return some 30
- * times at once, and then every 20 s. Confined to the arbiter's thread.
+ * Rate-limits how often each member may rejoin its group. A flapping member is of no use, and each rejoin is an entry
+ * in every master's log, so an attacker with one agent's key could fill the masters' disks. A member may rejoin about
+ * 30 times in a burst, then once every 20 s. Confined to the arbiter's thread.
  */
 final class RejoinBackoff {
     private static final long INTERVAL_NANOS = 20_000_000_000L;
@@ -18,13 +18,13 @@ final class RejoinBackoff {
     /** The burst allowance. It is more than a host under repair needs, or a test that kills a primary every few seconds. */
     private static final long BURST_NANOS = 30 * INTERVAL_NANOS;
 
-    /** The time from which each member may come back again; mostly long ago. */
+    /** The earliest time at which each member may rejoin; usually in the past. */
     private final TreeMap<String, Long> nextRejoinNanos = new TreeMap<>();
 
-    /** The time from which the addresses of each cluster's nodes may change again. */
+    /** The earliest time at which the node addresses of each clustered member may change again. */
     private final TreeMap<String, Long> nextMoveNanos = new TreeMap<>();
 
-    /** Counts returns and address changes after the log has advanced. */
+    /** Counts rejoins and address changes after log entries were applied. */
     void trackChanges(Group previous, Group group, long nowNanos) {
         nextRejoinNanos.keySet().retainAll(group.members().keySet());
         nextMoveNanos.keySet().retainAll(group.members().keySet());
@@ -48,12 +48,12 @@ final class RejoinBackoff {
                 (last, first) -> Math.max(last + INTERVAL_NANOS, first));
     }
 
-    /** Whether the log may take other addresses of this member's nodes now. */
+    /** Whether a change of this member's node addresses may be logged now. */
     boolean mayMove(String member, long nowNanos) {
         return nextMoveNanos.getOrDefault(member, nowNanos) - nowNanos <= 0;
     }
 
-    /** True if this change counts as a return. For a member that takes a copy first, the start of the copy is its return. */
+    /** True if this change counts as a rejoin. For a member that is rebuilt first, the start of the rebuild counts. */
     private static boolean isRejoin(Member before, Member after) {
         boolean wasRebuilding = before.donor() != null;
         return (before.status() == MembershipStatus.OUT_OF_SYNC
@@ -63,7 +63,7 @@ final class RejoinBackoff {
                 || (!wasRebuilding && after.donor() != null);
     }
 
-    /** The time from which each member may come back; a member that never came back is missing. Follows the log. */
+    /** The earliest time at which each member may rejoin; no entry for a member that never rejoined. A live view. */
     SortedMap<String, Long> nextRejoinNanos() {
         return Collections.unmodifiableSortedMap(nextRejoinNanos);
     }

@@ -5,8 +5,8 @@ import java.util.TreeMap;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * The durations of the steps of a group's present switch, for the log. A new leader doesn't know when a step of an earlier leader
- * began, and leaves that step out. Confined to the arbiter's thread.
+ * The step durations of a group's current switch, for the audit log. A new leader omits steps that started under an
+ * earlier leader. Confined to the arbiter's thread.
  */
 final class SwitchTimes {
     private final TreeMap<String, String> durations = new TreeMap<>();
@@ -14,20 +14,20 @@ final class SwitchTimes {
     private long startedNanos;
     private long selectedNanos;
 
-    /** True if the present switch is a switchover. */
+    /** True if the current switch is a switchover. */
     private boolean switchover;
 
-    /** Forgets the times, since another master led meanwhile. */
+    /** Discards the durations after a leader change. */
     void clear() {
         durations.clear();
     }
 
-    /** An entry is proposed. */
+    /** Records that an entry was proposed. */
     void onProposed(long nowNanos) {
         decidedNanos = nowNanos;
     }
 
-    /** The group entered a phase: the entry that was decided on is committed. */
+    /** Records that the proposed entry was committed and the group entered a new phase. */
     void onPhaseEntered(Phase phase, long nowNanos) {
         if (phase instanceof Phase.Preparing) {
             startedNanos = nowNanos;
@@ -55,7 +55,7 @@ final class SwitchTimes {
         }
     }
 
-    /** The time since the newest choice of a candidate, in microseconds; 0 if this master didn't see that choice. */
+    /** Microseconds since the latest candidate selection; 0 if this master did not observe it. */
     long microsSinceSelection(long nowNanos) {
         return selectedNanos == 0 ? 0 : (nowNanos - selectedNanos) / 1_000;
     }
@@ -65,7 +65,7 @@ final class SwitchTimes {
         return new TreeMap<>(durations);
     }
 
-    /** The durations of the steps so far, plus the time that the candidate took until it was open, or until now. */
+    /** The step durations so far, plus the time from candidate selection until the given time. */
     SortedMap<String, String> durationsUntil(long writableNanos) {
         SortedMap<String, String> result = durations();
         if (selectedNanos != 0) {

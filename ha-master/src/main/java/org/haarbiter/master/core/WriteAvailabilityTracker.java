@@ -23,10 +23,13 @@ final class WriteAvailabilityTracker {
     /** True if writes may have stopped before {@link #lastServedNanos}. */
     private boolean lowerBound = true;
 
-    /** True if the primary's newest report says that it serves no writes. */
+    /** True if the primary's latest report shows that it serves no writes. */
     private boolean stopped;
 
-    /** True if the primary's newest report calls it writable, but its probes or commits have stalled for the heartbeat timeout. */
+    /**
+     * True if the primary's latest report shows it as writable, but its probes or commits have stalled for the
+     * heartbeat timeout.
+     */
     private boolean stalled;
 
     private long primaryReportNanos = NEVER;
@@ -37,7 +40,7 @@ final class WriteAvailabilityTracker {
         this.timeoutNanos = timeoutNanos;
     }
 
-    /** Starts again for a new primary, of which nothing is known yet. */
+    /** Resets the tracker for a new primary. */
     void onPrimaryChanged(long nowNanos) {
         stopped = false;
         stalled = false;
@@ -46,12 +49,15 @@ final class WriteAvailabilityTracker {
         mayHaveServedUntil(nowNanos);
     }
 
-    /** Records that this master, as leader, answered the primary's heartbeat that had arrived at this time. */
+    /** Records that this master, as leader, responded to the primary's heartbeat that arrived at this time. */
     void onLeaseGranted(long arrivedNanos) {
         leaseGrantedNanos = arrivedNanos;
     }
 
-    /** Takes the report of any agent of the group. For the primary's, call this before {@link #onPrimaryReport}. */
+    /**
+     * Records a report from any agent of the group. For the primary's report, call this before
+     * {@link #onPrimaryReport}.
+     */
     void onAgentReport(Group group, MemberReport report, long arrivedNanos) {
         if (arrivedNanos - anyReportNanos >= timeoutNanos) {
             // This master was down, paused or cut off from the whole group.
@@ -65,7 +71,7 @@ final class WriteAvailabilityTracker {
         }
     }
 
-    /** The last sign of life of the primary that this report contains; {@link #NEVER} if there is none. */
+    /** The latest time at which this report shows that the primary was alive; {@link #NEVER} if there is none. */
     private static long contactNanos(Group group, MemberReport report, long arrivedNanos) {
         if (report.member().equals(group.primary())) {
             return report.node() != null && servesWrites(report) ? arrivedNanos : NEVER;
@@ -88,11 +94,11 @@ final class WriteAvailabilityTracker {
         }
     }
 
-    /** Takes a report on the primary. */
+    /** Records a report of the primary. */
     void onPrimaryReport(ReceivedReport primary) {
         MemberReport report = primary.report();
         long arrivedNanos = primary.arrivedNanos();
-        // An agent reports an exit or a fence at once, so writes stopped now, unless they had stalled before.
+        // An agent reports an exit or a fence immediately, so writes stopped now, unless they had already stalled.
         boolean servedUntilNow =
                 servesWrites(report) || (!stopped && !stalled && arrivedNanos - primaryReportNanos < timeoutNanos);
         boolean unknown = report.state() == ServerState.UNKNOWN;
@@ -105,7 +111,7 @@ final class WriteAvailabilityTracker {
                     && arrivedNanos - leaseGrantedNanos < timeoutNanos
                     && arrivedNanos - primary.probedNanos() >= timeoutNanos;
             lastServedNanos = probeStalled ? primary.probedNanos() : arrivedNanos;
-            // A hang that no stalled probe dates, such as that of a disk, began at an unknown time.
+            // Without a stalled probe, as with a hung disk, the start time of the hang is unknown.
             lowerBound = !probeStalled && report.state() == ServerState.HUNG;
             long blockedNanos = Timeouts.nanos(report.waitingMillis());
             stalled = probeStalled || blockedNanos >= timeoutNanos;

@@ -30,8 +30,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes a backup at an interval, on a thread of its own, and deletes the oldest ones. The newest file's name tells when the next is due,
- * so a restart neither delays a backup nor adds one. An empty state is never written: it would displace the backups that it needs.
+ * Writes backups periodically on its own thread and deletes the oldest. The newest file's name determines when the next
+ * is due, so a restart neither delays a backup nor adds one. An empty state is never written: it would displace the
+ * backups needed to restore it.
  */
 final class BackupScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BackupScheduler.class);
@@ -47,15 +48,15 @@ final class BackupScheduler implements AutoCloseable {
     private final ScheduledExecutorService executor =
             Executors.newSingleThreadScheduledExecutor(new DefaultThreadFactory("backup", true));
 
-    /** When it was last seen that no backup is due. */
+    /** The time of the last check that found the backups up to date. */
     private volatile long upToDateNanos;
 
     private volatile @Nullable Problem failure;
 
     /**
-     * Writes nothing before {@link #start}.
+     * Creates the scheduler, which is idle until {@link #start}.
      *
-     * @param source gives a backup of all that is committed; fails if this master has no quorum
+     * @param source returns a backup of all committed entries; fails if this master has no quorum
      * @param lastBackupListener receives the time of the newest backup file, in Unix seconds
      */
     BackupScheduler(
@@ -78,7 +79,7 @@ final class BackupScheduler implements AutoCloseable {
         }
     }
 
-    /** Writes a backup if one is due. For one thread. */
+    /** Writes a backup if one is due. Not thread-safe. */
     void backUpIfDue(Instant now) {
         try {
             Instant last = listBackups(now).stream().findFirst().orElse(Instant.EPOCH);

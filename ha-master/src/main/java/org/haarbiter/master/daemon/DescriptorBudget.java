@@ -65,7 +65,7 @@ final class DescriptorBudget {
         return sharedDescriptors(limit) / 8;
     }
 
-    /** A warning if the limit is very low, or if a port has used nine tenths of what the limit leaves it; otherwise null. */
+    /** Returns a warning if the limit is very low or a restricted port has used 90% of its share; otherwise null. */
     @Nullable
     Problem problem() {
         boolean nearlyFull = restricted.stream().anyMatch(port -> port.connections() >= 0.9 * port.maxConnections());

@@ -20,8 +20,8 @@ import org.haarbiter.master.raft.RaftStartException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands {@code restore}, {@code recover} and {@code reset} of a stopped master. Each prints what it did and the next step, or throws
- * an exception with a message for the operator. For one thread.
+ * The {@code restore}, {@code recover} and {@code reset} commands for a stopped master. Each prints what it did and the
+ * next step, or throws an exception with a message for the operator. Not thread-safe.
  */
 final class DisasterRecovery {
     private final MasterSettings settings;
@@ -30,7 +30,7 @@ final class DisasterRecovery {
     private final StateCodec codec = new StateCodec();
 
     /**
-     * Touches nothing yet.
+     * Creates the commands without accessing the data directory.
      *
      * @param operator the user's name for the audit log
      */

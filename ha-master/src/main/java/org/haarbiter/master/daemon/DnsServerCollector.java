@@ -9,7 +9,7 @@ import org.haarbiter.dns.server.AuthoritativeServer;
 import org.haarbiter.dns.server.DnsServerMetrics;
 import org.haarbiter.dns.server.SecondaryState;
 
-/** The Prometheus metrics of this master's own DNS server. */
+/** The Prometheus metrics of the embedded DNS server. */
 final class DnsServerCollector extends Collector {
     private final AuthoritativeServer server;
 

@@ -13,27 +13,32 @@ import org.haarbiter.master.loop.MasterLoop;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An answer about all groups, built once for all callers that ask at the same time. It is built in pieces, and the arbiter decides
- * between them. It is made once a second. Only an entry in the log brings the next one sooner, so that whoever has acted
- * sees the act. For any thread.
+ * Caches a fleet-wide view, built once for all concurrent callers. It is built in slices, so that the arbiter can make
+ * decisions in between. It is rebuilt at most once a second, or sooner after a new log entry, so that an operator sees
+ * the effect of a command. Thread-safe.
  *
- * @param <T> the answer
+ * @param <T> the view type
  */
 final class FleetStatusCache<T> {
-    /** The longest that a decision waits for a piece. In a storm one piece is made between two rounds of decisions, so smaller ones starve. */
+    /**
+     * The longest that a slice delays a decision. During a mass failure only one slice runs between decision rounds, so
+     * smaller slices would starve the build.
+     */
     private static final long SLICE_NANOS = 2_000_000;
 
-    /** Pictures that entries bring sooner take at most one part in this many of the arbiter's thread. */
+    /**
+     * Early rebuilds triggered by log entries use at most the reciprocal of this factor of the arbiter thread's time.
+     */
     private static final int GAP_FACTOR = 50;
 
     private static final long MAX_AGE_NANOS = 1_000_000_000;
 
-    /** One picture that is being made. Its methods run on the arbiter's thread. */
+    /** Builds one view. Its methods run on the arbiter's thread. */
     interface Builder<T> {
-        /** Adds a group, which may have been forgotten since the picture began. */
+        /** Adds a group, which may have been deleted since the build began. */
         void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis);
 
-        /** The picture, after all groups were added. */
+        /** Returns the view after all groups have been added. */
         T build(Arbiter arbiter, long nowNanos, long timestampMillis);
     }
 
@@ -52,10 +57,10 @@ final class FleetStatusCache<T> {
     private long lastStartNanos = Ticker.SYSTEM.nanos() - MAX_AGE_NANOS;
 
     /**
-     * Makes no picture yet.
+     * Creates an empty cache.
      *
-     * @param builders begins a picture in a Raft term; runs on {@code executor}
-     * @param executor for the work between the pieces; stays the caller's
+     * @param builders creates a builder for a Raft term; runs on {@code executor}
+     * @param executor runs the work between slices; owned by the caller
      */
     FleetStatusCache(MasterLoop loop, LongFunction<Builder<T>> builders, ScheduledExecutorService executor) {
         this.loop = loop;
@@ -63,7 +68,7 @@ final class FleetStatusCache<T> {
         this.executor = executor;
     }
 
-    /** The newest picture if it is still fresh, otherwise the next picture. */
+    /** Returns the cached view if it is still fresh, otherwise the next one. */
     synchronized CompletableFuture<T> get() {
         CachedView<T> last = cached;
         if (last != null
@@ -92,7 +97,7 @@ final class FleetStatusCache<T> {
         var unused = executor.schedule(this::startBuild, delayNanos, TimeUnit.NANOSECONDS);
     }
 
-    /** A picture that is being made. All but its beginning runs on the arbiter's thread. */
+    /** A build in progress. Except for its creation, it runs on the arbiter's thread. */
     private final class BuildTask {
         private final long startNanos = Ticker.SYSTEM.nanos();
         private final long index = loop.appliedIndex();
@@ -103,7 +108,7 @@ final class FleetStatusCache<T> {
             this.future = future;
         }
 
-        /** Makes the next piece. The last piece adds no group, and gives the whole picture. */
+        /** Builds the next slice. The last slice adds no group and returns the finished view. */
         private Optional<T> buildSlice(Arbiter arbiter, Builder<T> builder, Iterator<String> groups) {
             long sliceStartNanos = Ticker.SYSTEM.nanos();
             long timestampMillis = System.currentTimeMillis();

@@ -16,17 +16,18 @@ import org.haarbiter.master.core.state.SwitchStep;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Each group's newest switch by which another member took over. The switch log's files are read once, and again only if more has happened
- * since the last reading than the state keeps. One thread calls {@link #catchUp}; any thread may call the rest.
+ * Tracks each group's latest switch that changed the primary. The audit log files are read once, and again only if more
+ * events have occurred since then than the state retains. One thread calls {@link #catchUp}; the other methods are
+ * thread-safe.
  */
 final class LastSwitchIndex {
-    /** The age up to which a switch counts as proof: a year. An older switch proves little. */
+    /** The maximum age of a reported switch: one year. An older switch is weak evidence that failover still works. */
     private static final long MAX_AGE_MILLIS = 366L * 86_400_000;
 
     private final AuditHistory history;
     private final Map<String, WhyView.CompletedSwitch> lastSwitches = new ConcurrentHashMap<>();
 
-    /** The steps so far of each switch that is under way. */
+    /** The steps so far of each switch in progress. */
     private final Map<String, List<AuditEvent>> inProgress = new HashMap<>();
 
     private volatile long readIndex;
@@ -35,7 +36,7 @@ final class LastSwitchIndex {
         this.history = history;
     }
 
-    /** The group's proof, as far as the log was read; null if there is none. */
+    /** Returns the group's last successful switch in the events read so far; null if there is none. */
     WhyView.@Nullable CompletedSwitch get(String group) {
         WhyView.CompletedSwitch lastSwitch = lastSwitches.get(group);
         return lastSwitch == null || System.currentTimeMillis() - lastSwitch.timestampMillis() > MAX_AGE_MILLIS
@@ -43,13 +44,13 @@ final class LastSwitchIndex {
                 : lastSwitch;
     }
 
-    /** True if the state has lines that weren't read yet. */
+    /** True if the state has unread events. */
     boolean isBehind(ClusterState state) {
         List<AuditEvent> recent = state.recentEvents();
         return !recent.isEmpty() && recent.get(recent.size() - 1).index() > readIndex;
     }
 
-    /** Reads what has happened since the last call. */
+    /** Reads the events since the last call. */
     void catchUp(ClusterState state, MasterInfo masterInfo) throws IOException {
         if (!isBehind(state)) {
             return;
@@ -75,7 +76,7 @@ final class LastSwitchIndex {
         SwitchStep step = SwitchStep.of(event);
         String group = event.group();
         if (step == SwitchStep.GROUP_ADOPTED) {
-            // Of a group that had this name before.
+            // Any recorded switch belongs to an earlier group of the same name.
             lastSwitches.remove(group);
         } else if (step == SwitchStep.SWITCH_STARTED) {
             inProgress.put(group, new ArrayList<>());

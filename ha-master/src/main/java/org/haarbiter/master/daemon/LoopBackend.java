@@ -55,15 +55,21 @@ import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.master.raft.NotLeaderException;
 import org.jspecify.annotations.Nullable;
 
-/** Answers the admin API from the loop and the log. */
+/** Implements the admin API on top of the master loop and the Raft log. */
 final class LoopBackend implements AdminBackend, AutoCloseable {
-    /** The most entries that are read with their evidence. Such an entry takes a kilobyte or more, and a master's heap is small. */
+    /**
+     * The maximum number of events read with their evidence. Each takes a kilobyte or more, and a master's heap is
+     * small.
+     */
     private static final int MAX_FULL_EVENTS = 5_000;
 
-    /** How long a picture waits for the switch log's files. Without them it lacks proofs, and the next picture has them. */
+    /**
+     * How long a status build waits for the audit log files. On timeout it omits the last successful switches until the
+     * next build.
+     */
     private static final long INDEX_WAIT_MILLIS = 100;
 
-    /** The most entries that are read without their evidence, cut down to what a report needs. */
+    /** The maximum number of events read without their evidence, for a report. */
     private static final int MAX_STRIPPED_EVENTS = 20_000;
 
     private final MasterNode node;
@@ -74,20 +80,20 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final FleetStatusCache<StatusView> fleetCache;
     private final ConcurrentHashMap<String, FleetStatusCache<SiteView>> siteCaches = new ConcurrentHashMap<>();
 
-    /** Makes what is about all groups and needs no arbiter. */
+    /** Runs the parts of fleet-wide views that do not need the arbiter. */
     private final ScheduledExecutorService viewExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
         Thread thread = new Thread(task, "picture");
         thread.setDaemon(true);
         return thread;
     });
 
-    /** The newest reading of proofs. Only the thread of the pictures uses it. */
+    /** The latest update of {@code lastSwitches}. Confined to {@code viewExecutor}. */
     private CompletableFuture<?> indexUpdate = CompletableFuture.completedFuture(null);
 
-    /** The newest status of the fleet that this master made as the leader; null if it has made none since it became the leader. */
+    /** The latest fleet status built as leader; null if there is none since this master became leader. */
     private volatile @Nullable StatusView leaderStatus;
 
-    /** Reads the files of the switch log: one question at a time, so that many don't fill the memory. */
+    /** Reads the audit log files, one query at a time to bound memory use. */
     private final ThreadPoolExecutor auditReader =
             new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), task -> {
                 Thread thread = new Thread(task, "switch-log-reader");
@@ -104,14 +110,14 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         this.fleetCache = new FleetStatusCache<>(node.loop(), this::fleetViewBuilder, viewExecutor);
         FleetStatusCache<Boolean> refreshCache =
                 new FleetStatusCache<>(node.loop(), this::summaryRefresher, viewExecutor);
-        // One that fails finds the master overloaded. The next picture then reads the groups itself.
+        // A refresh fails only if the master is overloaded. The next status build then rebuilds the summaries.
         var unused = viewExecutor.scheduleWithFixedDelay(
                 () -> node.loop().queryLowPriority(GroupSummaryCache::isEnabled).thenAccept(cacheEnabled -> {
                     if (!isLeader()) {
                         leaderStatus = null;
                         return;
                     }
-                    // For the metric of problems. Right after the renewal it only reads the groups that have problems.
+                    // For the problem metrics. Right after a refresh, this rebuilds only the groups with problems.
                     var unusedStatus = (cacheEnabled ? refreshCache.get() : CompletableFuture.completedFuture(true))
                             .thenCompose(refreshed -> fleetCache.get());
                 }),
@@ -120,13 +126,16 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 TimeUnit.SECONDS);
     }
 
-    /** The status of the fleet, at most about {@link GroupSummaryCache#REFRESH_SECONDS} old; null unless this master leads. Any thread. */
+    /**
+     * The fleet status, at most about {@link GroupSummaryCache#REFRESH_SECONDS} old; null unless this master is the
+     * leader. Thread-safe.
+     */
     @Nullable
     StatusView leaderStatus() {
         return isLeader() ? leaderStatus : null;
     }
 
-    /** Reads every group anew, also while nobody looks: the first who does mustn't wait for that. */
+    /** Rebuilds every group summary even without clients, so that the first request does not have to wait. */
     private FleetStatusCache.Builder<Boolean> summaryRefresher(long term) {
         MasterInfo masterInfo = masterInfo(term);
         return new FleetStatusCache.Builder<>() {
@@ -145,7 +154,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         };
     }
 
-    /** A question to the arbiter on its own thread. */
+    /** A query that runs on the arbiter's thread. */
     @FunctionalInterface
     private interface Query<T> {
         T run(Arbiter arbiter, MasterInfo masterInfo, long nowNanos, long timestampMillis) throws AdminException;
@@ -174,8 +183,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         MasterInfo masterInfo = masterInfo(term);
         ClusterState state = node.loop().state();
         if (lastSwitches.isBehind(state) && indexUpdate.isDone()) {
-            // As a stage it fails, and doesn't throw, where the reader is overloaded. hactl why tells of files that
-            // can't be read.
+            // As a stage, this fails instead of throwing if the reader is overloaded. hactl why reports unreadable
+            // files.
             indexUpdate = CompletableFuture.completedFuture(state)
                     .thenApplyAsync(
                             current -> callUnchecked(() -> updateSwitchIndex(current, masterInfo)), auditReader);
@@ -316,7 +325,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         auditReader);
     }
 
-    /** The newest entries of all groups are in the state. Of one group, or of a time, more may be in the files. */
+    /**
+     * The state has the most recent events of all groups. A query by group or time may need older ones from the files.
+     */
     private List<AuditEvent> loadEvents(LogQuery query, ClusterState state) throws IOException {
         String group = query.group();
         if (query.afterIndex() > 0 || (group == null && query.sinceMillis() == 0)) {
@@ -360,7 +371,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                         auditReader);
     }
 
-    /** The inputs of an answer that reads files, and is therefore made off the loop's thread. */
+    /** The inputs of a response that reads files and is therefore built off the loop's thread. */
     private record QueryContext(ClusterState state, MasterInfo masterInfo, long timestampMillis) {}
 
     private static boolean matchesGroup(AuditEvent event, @Nullable String group) {
@@ -525,7 +536,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 command, () -> node.loop().submitCommand(command).thenApply(validated -> toResult(command, validated)));
     }
 
-    /** Carries out a command that the decision thread doesn't judge: a DNS repair, or a change of masters. */
+    /**
+     * Executes a command that bypasses the decision thread: a DNS repair, or a Raft membership or leadership change.
+     */
     private CompletableFuture<CommandResult> executeLocally(AdminCommand command) {
         if (command instanceof AdminCommand.RepairDns repair) {
             return repairDns(repair);
@@ -545,7 +558,10 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 : membership.transferLeadership(command.actor(), command.reason(), master);
     }
 
-    /** Overtakes newer epochs in the zone, one command at a time, and sends the names again. Fails if any command is rejected. */
+    /**
+     * Raises the log's epochs above the zone's, one command at a time, and republishes the records. Fails if any
+     * command is rejected.
+     */
     private CompletableFuture<CommandResult> repairDns(AdminCommand.RepairDns repair) {
         String group = repair.group() == null ? "" : repair.group();
         List<String> rejections = new ArrayList<>();
@@ -569,7 +585,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return future;
     }
 
-    /** Passes a command on, unless an argument is malformed or the DNS provider cannot hold the names that it sets. */
+    /**
+     * Forwards a command, unless an argument is malformed or the DNS provider cannot store the records that it sets.
+     */
     private CompletableFuture<CommandResult> withChecks(
             AdminCommand command, Supplier<CompletableFuture<CommandResult>> next) {
         try {
@@ -586,7 +604,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return future;
     }
 
-    /** Why the DNS can't have the names that a command sets; empty if it can. */
+    /** Returns why the DNS records that a command sets are invalid; empty if they are valid. */
     private CompletableFuture<String> dnsProblem(AdminCommand command) {
         if (command instanceof AdminCommand.SetRecords set) {
             return node.recordsProblem(CommandArguments.recordsToSet(set));

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The master as a process. Exit codes: 0 after a clean stop, 1 where it couldn't start or had to stop, 2 for wrong arguments
- * or settings.
+ * The master's entry point. Exit codes: 0 after a clean stop, 1 after a failed start or a fatal error, 2 for invalid
+ * arguments or settings.
  */
 public final class MasterMain {
     private static final String USAGE = """
@@ -42,7 +42,7 @@ public final class MasterMain {
 
     private MasterMain() {}
 
-    /** See the usage. */
+    /** Runs the master; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
         Path file = null;
         boolean checkOnly = false;
@@ -161,7 +161,7 @@ public final class MasterMain {
             return exitCode.get();
         } catch (RaftStartException | IOException e) {
             System.err.println("ha-master can't start: " + e.getMessage());
-            // What is half open can't be closed in good order; nothing of it has taken effect.
+            // A partly started node cannot be closed gracefully, and it has had no effect yet.
             Runtime.getRuntime().halt(1);
             return 1;
         } catch (ExecutionException e) {

@@ -56,8 +56,8 @@ final class MasterMetrics {
     private final Gauge queuedSwitches;
 
     /**
-     * The interval at which the groups' readiness is judged. Judging a thousand groups takes some ms, and this is often enough for a
-     * monitor that asks every few seconds.
+     * The interval for evaluating group readiness. Evaluating a thousand groups takes several ms, and this is often
+     * enough for a scrape every few seconds.
      */
     private static final long EVALUATION_NANOS = 1_000_000_000;
 
@@ -197,7 +197,7 @@ final class MasterMetrics {
         lastBackupTime.set((double) unixSeconds);
     }
 
-    /** An entry was applied; {@code isLeader} keeps a restart's second reading of the log out of the counters. */
+    /** Records an applied entry; {@code isLeader} keeps log replay after a restart out of the counters. */
     void onApplied(ClusterState before, ClusterState after, Iterable<AuditEvent> events, boolean isLeader) {
         after.changedSince(before)
                 .forEach(group -> groupEpoch.labels(group.name()).set((double) group.epoch()));
@@ -237,7 +237,7 @@ final class MasterMetrics {
         }
     }
 
-    /** Sets the endpoints' metrics from the present groups of endpoints. */
+    /** Sets the endpoint metrics from the current endpoint groups. */
     void updateEndpoints(SortedMap<String, EndpointGroup> groups, SortedMap<String, List<String>> sitesByRegion) {
         endpointHealthy.clear();
         endpointShareLimited.clear();
@@ -255,7 +255,7 @@ final class MasterMetrics {
     /**
      * Updates the metrics at a tick of the loop.
      *
-     * @param auditUnwritable true if the file of the switch log can't be written
+     * @param auditUnwritable true if the audit log file cannot be written
      */
     void update(
             Arbiter arbiter,
@@ -344,7 +344,7 @@ final class MasterMetrics {
                 (server, behind) -> dnsServerBehind.labels(server).set(behind));
     }
 
-    /** Removes the DNS metric of a group whose names are no longer kept. */
+    /** Removes the DNS metric of a group whose records are no longer managed. */
     void removeDnsMetrics(String group) {
         dnsPending.remove(group);
     }

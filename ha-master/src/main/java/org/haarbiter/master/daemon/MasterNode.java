@@ -101,17 +101,20 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A whole master in one object: log, loop, agents, names, switch log, metrics. Ends no process: a fault is told. */
+/**
+ * Wires up a master: Raft log, loop, agent listener, DNS, audit log and metrics. It reports fatal errors to a listener
+ * and never exits the process.
+ */
 public final class MasterNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterNode.class);
     private static final int LINK_THREADS = 2;
     private static final int SNAPSHOT_INTERVAL_SECONDS = 600;
     private static final int WARMUP_SWITCHES = 100;
 
-    /** A listener that is told when the node can't go on; the process must then stop. */
+    /** Notified when the node cannot continue; the process must then stop. */
     @FunctionalInterface
     public interface FatalErrorListener {
-        /** Reports the fault. Any thread. */
+        /** Reports the error. Called on any thread. */
         void onFatalError(String message, Throwable cause);
     }
 
@@ -150,15 +153,15 @@ public final class MasterNode implements AutoCloseable {
     private volatile @Nullable AdminServer admin;
     private @Nullable LoopBackend backend;
 
-    /** The problems of heartbeats that aren't believed, by group and member, with when they were last said. */
+    /** The problems of rejected heartbeats, by group and member, with the time of the last rejection. */
     private final ConcurrentSkipListMap<String, Rejection> rejections = new ConcurrentSkipListMap<>();
 
-    /** By group, which traffic classes aren't where they belong; only while this master leads. */
+    /** The traffic class problems by group; populated only on the leader. */
     private final ConcurrentSkipListMap<String, List<Problem>> classProblems = new ConcurrentSkipListMap<>();
 
     private static final long NEVER = Long.MIN_VALUE;
 
-    /** When this master last had a leader, itself included. */
+    /** When this master became leader, by the wall clock; 0 if it is not the leader. */
     private volatile long leaderSinceMillis;
 
     private volatile long leaderSeenNanos = NEVER;
@@ -166,10 +169,10 @@ public final class MasterNode implements AutoCloseable {
     private record Rejection(String group, Problem problem, long nanos) {}
 
     /**
-     * Puts the parts together; nothing runs before {@link #start}.
+     * Creates the components; nothing runs before {@link #start}.
      *
-     * @param dns the provider that publishes names; null for none. It is closed with this node
-     * @param systemd the service manager, which the decision thread tells that it is still running
+     * @param dns the DNS provider; null for none. It is closed with this node
+     * @param systemd receives watchdog pings from the decision thread
      */
     public MasterNode(
             MasterSettings settings,
@@ -301,18 +304,17 @@ public final class MasterNode implements AutoCloseable {
                                         .map(MasterSettings.Addresses::raft)
                                         .toList(),
                         settings.storage().dataDirectory())
-                // The jitter shrinks and grows with the timeout: a narrow one makes split votes, a wide one long
-                // outages.
+                // The jitter scales with the timeout: too little causes split votes, too much causes long outages.
                 .withElection(electionMillis, Math.max(100, electionMillis * 3 / 5))
                 .withSnapshots(SNAPSHOT_INTERVAL_SECONDS, settings.storage().snapshotEveryEntries());
         return tls == null ? raft : raft.withTls(PeerTls.of(tls));
     }
 
     /**
-     * Opens the log and listens.
+     * Opens the log and starts the listeners.
      *
-     * @throws RaftStartException where the log can't be opened
-     * @throws IOException where an address can't be bound
+     * @throws RaftStartException if the log cannot be opened
+     * @throws IOException if an address cannot be bound
      */
     public void start() throws RaftStartException, IOException {
         if (tls != null) {
@@ -370,7 +372,7 @@ public final class MasterNode implements AutoCloseable {
         }
         TlsSettings tls = settings.security().tls();
         if (tls != null) {
-            // A settings file can't have TLS without roles. Settings that were built in code fail closed.
+            // A settings file cannot have TLS without roles. Settings built in code fail closed.
             return Authorizer.of(tls.rules(), new TreeMap<>(), null, false, hosts);
         }
         if (!admin.onLoopback()) {
@@ -381,7 +383,10 @@ public final class MasterNode implements AutoCloseable {
         return Authorizer.allowAll(hosts);
     }
 
-    /** A warning if clients of Redis Sentinel needn't log in and other hosts can reach the port; null otherwise. */
+    /**
+     * Returns a warning if the Sentinel port requires no authentication and is reachable from other hosts; otherwise
+     * null.
+     */
     static @Nullable Problem sentinelAccessProblem(MasterSettings settings) {
         HostPort sentinel = settings.self().sentinel();
         return sentinel == null || settings.security().sentinelCredentials() != null || sentinel.onLoopback()
@@ -392,7 +397,7 @@ public final class MasterNode implements AutoCloseable {
                         "Set sentinel-credentials-file: FILE.");
     }
 
-    /** Completes once the loop has seen all that was committed before. */
+    /** Completes once the loop has applied every entry committed before the call. */
     private CompletableFuture<Void> awaitApplied() {
         return log.catchUp()
                 .thenCompose(ignored -> loop.query(Arbiter::isLeader))
@@ -400,9 +405,10 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * Makes a backup without involving the decision thread: the state is immutable. Any thread.
+     * Creates a backup without involving the decision thread, because the state is immutable. Thread-safe.
      *
-     * @param local true for the state as this master has it. Otherwise the backup has all that is committed, and fails without a quorum
+     * @param local true for this master's local state. Otherwise the backup includes every committed entry, and fails
+     *     without a quorum
      */
     CompletableFuture<Backup> backup(boolean local) {
         CompletableFuture<Void> current = local ? CompletableFuture.completedFuture(null) : log.catchUp();
@@ -430,7 +436,7 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * Tells another master which of the named members this master hears. The caller's thread reads and writes the names, to spare
+     * Reports to another master which of the queried members are reachable from here. Encoding and decoding stay off
      * the decision thread.
      */
     private CompletableFuture<LivenessResponse> reportLiveness(LivenessRequest request) {
@@ -440,8 +446,8 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * Lets the followers know at once that an entry is committed, so that their DNS servers needn't wait. Followers learn of a commit
-     * only with the leader's next message, and a question to the quorum is such a message.
+     * Propagates the commit index immediately, so that the followers' DNS servers update without delay. Followers learn
+     * of a commit only from the leader's next message, and a read-index request triggers one.
      */
     private void propagateCommitIndex() {
         log.catchUp().whenComplete((ignored, failure) -> {
@@ -470,7 +476,7 @@ public final class MasterNode implements AutoCloseable {
         }
     }
 
-    /** Runs the rehearsal in the background during the start, so that the first leader needn't wait for it. */
+    /** Runs the warm-up in the background during startup, so that it does not delay the first leader. */
     private void startWarmup() {
         Thread thread = new Thread(
                 () -> {
@@ -483,12 +489,12 @@ public final class MasterNode implements AutoCloseable {
         thread.start();
     }
 
-    /** The part of the switch log that this master's files hold. */
+    /** The audit history in this master's files. */
     AuditHistory history() {
         return history;
     }
 
-    /** The loop, for questions and commands. */
+    /** The loop, for queries and commands. */
     public MasterLoop loop() {
         return loop;
     }
@@ -498,7 +504,7 @@ public final class MasterNode implements AutoCloseable {
         return log;
     }
 
-    /** The state of a group's DNS names; null if it has none, or this master doesn't lead. */
+    /** The state of a group's DNS records; null if it has none or this master is not the leader. */
     DnsPublisher.@Nullable PublishStatus dnsStatus(String group) {
         return publisher == null ? null : publisher.status(group);
     }
@@ -508,13 +514,13 @@ public final class MasterNode implements AutoCloseable {
                 leaderSinceMillis, tls == null ? 0 : tls.expiresAt().toEpochMilli());
     }
 
-    /** The names that the DNS is to serve for a group; null if no names are kept. */
+    /** A group's desired DNS records; null if DNS is not managed. */
     @Nullable
     DesiredRecords desiredRecords(Group group) {
         return recordPlanner == null ? null : recordPlanner.plan(group).records();
     }
 
-    /** The name of the provider that keeps the zone, for operators; empty if these masters keep no zone. */
+    /** The DNS provider's name, for operators; empty if no zone is managed. */
     String dnsProviderName() {
         return publisher == null ? "" : publisher.provider();
     }
@@ -523,7 +529,10 @@ public final class MasterNode implements AutoCloseable {
         return recordPlanner == null ? List.of() : List.of(recordPlanner.writeName(), recordPlanner.readName());
     }
 
-    /** The commands that lift the log above what an earlier, lost log has published. An empty group name means all groups. */
+    /**
+     * The commands that raise the log's epochs above those published from an earlier, lost log. An empty group name
+     * means all groups.
+     */
     List<AdminCommand> dnsEpochRepairCommands(String group, String actor, String reason) {
         ClusterState state = loop.state();
         List<AdminCommand> commands = new ArrayList<>();
@@ -536,14 +545,14 @@ public final class MasterNode implements AutoCloseable {
                 endpointsEpoch = Math.max(endpointsEpoch, entry.getValue());
             }
         }
-        // A secondary's serial number is not known until it fails to follow, so the embedded server's is always raised.
+        // A secondary's serial is unknown until it fails to update, so always raise the embedded server's serial.
         if (endpointsEpoch > 0 || (embeddedDns != null && group.isEmpty())) {
             commands.add(new AdminCommand.RaiseSerial(endpointsEpoch, actor, reason));
         }
         return commands;
     }
 
-    /** Sends the names to the DNS again. The result has a sentence about what is done. */
+    /** Republishes the DNS records. The result's message describes what was done. */
     CommandResult repairDns(String group) {
         int sent = publisher == null ? 0 : publisher.repair(group);
         if (sent > 0) {
@@ -562,12 +571,14 @@ public final class MasterNode implements AutoCloseable {
                 0);
     }
 
-    /** Completes once every DNS server was asked about the group's names. An empty group name means all groups. */
+    /**
+     * Completes once the group's records have been queried on every DNS server. An empty group name means all groups.
+     */
     CompletableFuture<Void> verifyDns(String group) {
         return publisher == null ? CompletableFuture.completedFuture(null) : publisher.verifyNow(group);
     }
 
-    /** Why these records can't be put into the zone; empty where nothing speaks against them. */
+    /** Returns why these records cannot be added to the zone; empty if they can. */
     CompletableFuture<String> recordsProblem(StaticRecords records) {
         EmbeddedDnsServer embedded = embeddedDns;
         return embedded == null
@@ -580,7 +591,7 @@ public final class MasterNode implements AutoCloseable {
                 });
     }
 
-    /** Why no traffic class or group of endpoints may have this name; null where one may. */
+    /** Returns why a traffic class or endpoint group cannot have this name; null if it can. */
     @Nullable
     String nameProblem(String name) {
         if (recordPlanner == null) {
@@ -619,7 +630,7 @@ public final class MasterNode implements AutoCloseable {
         if (reloader != null) {
             problems.addAll(reloader.problems());
         }
-        // Who doesn't encrypt has chosen to trust the network.
+        // Without TLS, the operator has chosen to trust the network.
         if (settings.security().tls() != null) {
             Stream.ofNullable(sentinelAccessProblem(settings)).forEach(problems::add);
         }
@@ -627,7 +638,10 @@ public final class MasterNode implements AutoCloseable {
         return problems;
     }
 
-    /** The problems that this master reports to the leader: by them it may drop out of the quorum, or has no backups. Any thread; does not block. */
+    /**
+     * The problems that this master reports to the leader: those that threaten its place in the quorum or its backups.
+     * Thread-safe; does not block.
+     */
     private List<Problem> quorumProblems() {
         CertificateReloader reloader = certReloader;
         return Stream.of(
@@ -639,7 +653,7 @@ public final class MasterNode implements AutoCloseable {
                 .toList();
     }
 
-    /** This master's own problems and, while it leads, those that the followers have reported. Any thread. */
+    /** This master's own problems and, on the leader, those reported by the followers. Thread-safe. */
     List<Problem> statusProblems() {
         List<Problem> problems = new ArrayList<>(problems());
         if (settings.self().raft().equals(log.leader())) {
@@ -656,12 +670,12 @@ public final class MasterNode implements AutoCloseable {
         return problems;
     }
 
-    /** Why heartbeats of a group's agents weren't believed lately, and what the check of its names found. Any thread. */
+    /** A group's recent heartbeat rejections and DNS problems. Thread-safe. */
     List<Problem> groupProblems(String group) {
         List<Problem> problems = new ArrayList<>();
         for (Rejection rejection :
                 rejections.subMap(group + "/", group + (char) ('/' + 1)).values()) {
-            // A refused agent may call its group anything, also this name with a slash and more.
+            // A rejected agent can report any group name, including this one followed by a slash.
             if (rejection.group().equals(group)) {
                 problems.add(rejection.problem());
             }
@@ -762,7 +776,7 @@ public final class MasterNode implements AutoCloseable {
         @Override
         public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
             verifyReportedAddress(from, heartbeat.report());
-            // What is left out says nothing that the next one doesn't say better.
+            // Dropping a heartbeat is safe: the next one supersedes it.
             if (from.tryAddPending()) {
                 loop.submitHeartbeat(heartbeat, arrivedNanos, new AgentReplyPath(from));
             }
@@ -785,8 +799,8 @@ public final class MasterNode implements AutoCloseable {
     }
 
     /**
-     * Checks the server address that an agent reports, since clients and the other members are sent there. With TLS an agent's word
-     * alone can't change a member's address, nor let a new member join.
+     * Verifies the server address that an agent reports, because clients and other members are directed there. With
+     * TLS, a changed address or a new member's address must match the agent's certificate.
      */
     private void verifyReportedAddress(AgentConnection from, MemberReport report) throws WireException {
         if (from.matchesHost(report.address().host())) {
@@ -819,7 +833,7 @@ public final class MasterNode implements AutoCloseable {
     private final class LoopObserver implements MasterLoop.Observer {
         private boolean isLeader;
 
-        /** True if names have changed since the last tick. */
+        /** True if DNS records have changed since the last tick. */
         private boolean dnsChanged;
 
         @Override
@@ -872,7 +886,7 @@ public final class MasterNode implements AutoCloseable {
                 leaderSeenNanos = nowNanos;
             }
             if (dnsChanged) {
-                // Once more: who hadn't stored the entry when a quorum had couldn't apply it when it was told.
+                // Repeat for followers that had not yet stored the entry when its commit was announced.
                 dnsChanged = false;
                 propagateCommitIndex();
             }
@@ -905,13 +919,13 @@ public final class MasterNode implements AutoCloseable {
         }
 
         /**
-         * Tells the agents' port to expect an agent at each server's address. So strangers can't keep agents out, even from a master
-         * that has just started.
+         * Registers each server's address with the agent listener, so that unauthenticated clients cannot lock agents
+         * out, even just after a start.
          */
         private void expectAgents(ClusterState before, ClusterState after) {
             for (Group group : after.changedSince(before)) {
                 for (Member member : group.members().values()) {
-                    // Names aren't looked up: this is the decision thread.
+                    // No DNS lookups on the decision thread.
                     InetAddress address = NetUtil.createInetAddressFromIpAddressString(
                             member.address().host());
                     if (address != null) {
@@ -984,7 +998,7 @@ public final class MasterNode implements AutoCloseable {
         }
     }
 
-    /** Stops listening, leaves the group's traffic, ends all threads. */
+    /** Stops the listeners, the Raft node and all threads. */
     @Override
     public void close() {
         if (admin != null) {

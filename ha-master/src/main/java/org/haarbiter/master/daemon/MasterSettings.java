@@ -49,15 +49,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * All settings of a master, from one file.
  *
- * @param clusterId the arbiter's identity: masters and data of another arbiter are refused
+ * @param clusterId the arbiter cluster's ID; masters and data with another ID are rejected
  * @param name this master's name among {@code masters}
- * @param masters every voting member by name, including this master
+ * @param masters every voter by name, including this master
  * @param join true if this master starts with an empty log and waits to be added to a running quorum
  * @param storage where the master keeps its files
- * @param timing the intervals and time limits
- * @param decisions the settings that the rules go by, beside the timing
- * @param dns the settings of the DNS names; null if the arbiter has no DNS to keep
- * @param security who must prove what to this master
+ * @param timing the intervals and timeouts
+ * @param decisions the settings of the failover rules, other than timing
+ * @param dns the DNS settings; null if the arbiter manages no DNS records
+ * @param security the authentication and authorization settings
  * @param hooks the executables that are run before and after switches; null for none
  * @param console the console's address and links
  */
@@ -74,10 +74,13 @@ public record MasterSettings(
         @Nullable HookSettings hooks,
         ConsoleSettings console) {
 
-    /** The default limit of lag, in ms: no reader is sent to a replica that lags more. */
+    /** The default lag limit, in ms: a replica that lags more serves no reads. */
     static final int DEFAULT_READ_MAX_LAG_MILLIS = 10_000;
 
-    /** The longest that a failover may wait for a hook. No writes shall wait longer for a program whose running time is unknown. */
+    /**
+     * The longest that a failover may wait for a hook. A program of unknown running time must not block writes for
+     * longer.
+     */
     private static final int MAX_FAILOVER_WAIT_MILLIS = 1_000;
 
     private static final Pattern LABEL_WITH_GROUP = Pattern.compile("[A-Za-z0-9_.-]*\\{group\\}[A-Za-z0-9_.-]*");
@@ -91,8 +94,8 @@ public record MasterSettings(
      * Where the master keeps its files.
      *
      * @param dataDirectory the directory of the Raft log and its snapshots
-     * @param auditFile the switch log as JSON lines
-     * @param snapshotEveryEntries how many entries make a snapshot due
+     * @param auditFile the audit log as JSON lines
+     * @param snapshotEveryEntries the number of entries between snapshots
      * @param backups the scheduled backups
      */
     public record Storage(Path dataDirectory, Path auditFile, int snapshotEveryEntries, Backups backups) {}
@@ -107,15 +110,15 @@ public record MasterSettings(
     public record Backups(Path directory, int intervalSeconds, int keep) {}
 
     /**
-     * The settings that the rules go by, beside the timing.
+     * The settings of the failover rules, other than timing.
      *
-     * @param policies the policies that groups get when they are adopted
-     * @param syncReplicaTimeoutMillis how long commits may wait for acknowledgements that no replica gives before the arbiter acts
+     * @param policies the default policies for newly adopted groups
+     * @param syncReplicaTimeoutMillis how long commits may wait without a sync replica before the arbiter intervenes
      * @param onQuorumLoss what primaries do without masters
-     * @param drainTimeoutMillis how long a planned switch may keep a primary drained
-     * @param adoptionDelayMillis how long an unambiguous topology must have stood before it is adopted
+     * @param drainTimeoutMillis how long a switchover may keep a primary drained
+     * @param adoptionDelayMillis how long an unambiguous topology must be stable before it is adopted
      * @param massFailure the limits that apply when many groups lose their primaries at once
-     * @param cooldown how long a group that failed over by itself waits before it does so again
+     * @param cooldown how long a group waits after an automatic failover before the next one
      */
     public record DecisionSettings(
             DefaultPolicies policies,
@@ -127,12 +130,12 @@ public record MasterSettings(
             FailoverCooldown cooldown) {}
 
     /**
-     * Who must prove what to this master.
+     * The authentication and authorization settings.
      *
-     * @param sentinelCredentials the credentials that clients of Redis Sentinel must give; null for none
-     * @param tls the TLS settings for agents, Raft and the admin port; null for plain connections, only on loopback or a private
-     *     network
-     * @param access who may do what at the admin port; null if that isn't set, which the settings file allows only without TLS
+     * @param sentinelCredentials the credentials required from Redis Sentinel clients; null for none
+     * @param tls the TLS settings for agents, Raft and the admin port; null for plain text, only on loopback or a
+     *     private network
+     * @param access the access rules of the admin port; null if unset, which the settings file allows only without TLS
      */
     public record Security(
             @Nullable Credentials sentinelCredentials,
@@ -145,8 +148,8 @@ public record MasterSettings(
      * @param raft the address for the other masters
      * @param agents the address for agents
      * @param admin the address for {@code hactl} and Prometheus
-     * @param site the master's site; empty if it isn't given
-     * @param sentinel the address for clients of Redis Sentinel; null if the master answers none
+     * @param site the master's site; empty if unset
+     * @param sentinel the address for Redis Sentinel clients; null if the master has no Sentinel listener
      */
     public record Addresses(
             HostPort raft,
@@ -156,11 +159,11 @@ public record MasterSettings(
             @Nullable HostPort sentinel) {}
 
     /**
-     * The settings that say who may do what at the admin port.
+     * The access rules of the admin port.
      *
      * @param certificates the roles, by a name in the certificate or by {@code OU=UNIT}
-     * @param tokensFile the file with the tokens of people and programs; null for none
-     * @param anonymousMetrics whether everybody may read the metrics
+     * @param tokensFile the file with the API tokens; null for none
+     * @param anonymousMetrics whether metrics are served without authentication
      */
     public record AccessSettings(
             SortedMap<String, AccessRole> certificates,
@@ -168,15 +171,15 @@ public record MasterSettings(
             boolean anonymousMetrics) {}
 
     /**
-     * The settings of the groups' DNS names.
+     * The settings of the groups' DNS records.
      *
-     * @param writeName template of the name that holds the primary's address; {@code {group}} stands for the group
-     * @param readName template of the name that holds the healthy replicas' addresses
+     * @param writeName template of the name that resolves to the primary; {@code {group}} stands for the group
+     * @param readName template of the name that resolves to the healthy replicas
      * @param ttlSeconds the TTL of both names
-     * @param readMaxLagMillis the most lag that a replica in the read name may have
-     * @param timeoutMillis the longest an update or a read-back may take
-     * @param verifyIntervalMillis how often served names are read back again
-     * @param provider where the zone is, and how it is written
+     * @param readMaxLagMillis the maximum lag of a replica in the read name
+     * @param timeoutMillis the timeout of an update or a read-back
+     * @param verifyIntervalMillis the interval at which published records are verified again
+     * @param provider where the zone is, and how it is updated
      */
     public record Dns(
             String writeName,
@@ -187,7 +190,7 @@ public record MasterSettings(
             int verifyIntervalMillis,
             DnsSettings provider) {
 
-        /** The zone that the masters answer for themselves; null where somebody else keeps it. */
+        /** The embedded DNS server's settings; null with an external provider. */
         public @Nullable EmbeddedDnsSettings embedded() {
             return provider instanceof EmbeddedDnsSettings found ? found : null;
         }
@@ -207,7 +210,7 @@ public record MasterSettings(
         }
     }
 
-    /** The sites for each region of the zone's clients, the nearest first; empty if all clients get the same answers. */
+    /** The sites for each client region, nearest first; empty if all clients get the same answers. */
     SortedMap<String, List<String>> sitesByRegion() {
         EmbeddedDnsSettings zone = dns == null ? null : dns.embedded();
         return zone == null ? new TreeMap<>() : zone.sitesByRegion();
@@ -222,7 +225,7 @@ public record MasterSettings(
         return found;
     }
 
-    /** The name of the master with this Raft address; the address where the settings don't name it. */
+    /** Returns the name of the master with this Raft address, or the address itself if the settings do not list it. */
     String nameOf(HostPort raft) {
         for (Map.Entry<String, Addresses> master : masters.entrySet()) {
             if (master.getValue().raft().equals(raft)) {
@@ -232,7 +235,7 @@ public record MasterSettings(
         return raft.toString();
     }
 
-    /** The quorum as the decision thread knows it. */
+    /** The masters and their sites, for the decision thread. */
     Masters quorum() {
         TreeMap<String, String> sites = new TreeMap<>();
         masters.forEach((master, addresses) -> sites.put(master, addresses.site()));
@@ -242,7 +245,7 @@ public record MasterSettings(
     /**
      * Reads the file.
      *
-     * @throws SettingsException with every mistake
+     * @throws SettingsException listing every error
      */
     public static MasterSettings read(Path file) {
         return SettingsReader.file(file).read(MasterSettings::from);
@@ -412,7 +415,7 @@ public record MasterSettings(
         }
     }
 
-    /** The settings for answering clients of Redis Sentinel; null if this master answers none. */
+    /** The Sentinel listener's settings; null if this master has none. */
     @Nullable
     SentinelSettings sentinel() {
         TreeMap<String, HostPort> sentinelAddresses = new TreeMap<>();
@@ -509,7 +512,8 @@ public record MasterSettings(
         return new Dns(
                 section.string("write-name", "{group}-rw", LABEL_WITH_GROUP, "a name with {group} in it"),
                 section.string("read-name", "{group}-ro", LABEL_WITH_GROUP, "a name with {group} in it"),
-                // Not 0: resolvers that serve expired answers have been seen to keep such a name for ever.
+                // The default is not 0: resolvers that serve stale answers have been seen to cache such a record
+                // forever.
                 section.intAt("ttl-seconds", 1, 0, 86_400),
                 section.intAt("read-max-lag-millis", DEFAULT_READ_MAX_LAG_MILLIS, 100, 86_400_000),
                 section.intAt("timeout-millis", 1_000, 50, 60_000),
@@ -597,7 +601,7 @@ public record MasterSettings(
         Path file = section.path("file");
         ZoneFileSettings.Format format = section.oneOf("format", ZoneFileSettings.Format.class);
         String soa = section.has("soa") ? section.string("soa") : null;
-        // Without a shell and its quoting: whoever needs more names a script.
+        // No shell and no quoting: use a script for anything more complex.
         String command = section.string("reload-command", "").strip();
         List<String> reload = command.isEmpty() ? List.of() : List.of(command.split("\\s+", -1));
         int timeoutMillis = section.intAt("reload-timeout-millis", 2_000, 10, 60_000);
@@ -610,7 +614,7 @@ public record MasterSettings(
         }
     }
 
-    /** A placeholder for DNS settings that have a mistake. The mistake is reported, and the placeholder is never opened. */
+    /** A placeholder for invalid DNS settings. The error is reported, and the placeholder is never opened. */
     private static DnsSettings invalidProvider() {
         return new DnsSettings() {
             @Override

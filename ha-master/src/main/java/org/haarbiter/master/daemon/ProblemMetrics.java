@@ -12,8 +12,8 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Exports the number of problems by group, code and severity. It counts on the scraping thread, from a status that was made before,
- * so a scrape costs the deciding thread nothing. Only problems that exist have a series. Thread-safe.
+ * Exports the number of problems by group, code and severity. It counts on the scraping thread from a precomputed
+ * status, so a scrape costs the decision thread nothing. Only current problems have a series. Thread-safe.
  */
 final class ProblemMetrics extends Collector {
     private final Supplier<@Nullable StatusView> leaderStatus;

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Changes who votes among the masters, and who leads, and puts on record who wanted it. Any thread; on the leader only. */
+/** Changes Raft membership and leadership, and records the actor in the audit log. Thread-safe; leader only. */
 final class RaftMembershipService {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMembershipService.class);
 
@@ -26,12 +26,12 @@ final class RaftMembershipService {
         this.log = log;
     }
 
-    /** Lets a running master vote. Never fails: a refusal is a result. */
+    /** Adds a running master as a voter. Never fails: a rejection is returned as a result. */
     CompletableFuture<CommandResult> add(String actor, String reason, HostPort master) {
         return recordAfter(actor, reason, master, MasterChange.ADDED, log.addMember(master));
     }
 
-    /** Takes a master's vote away, perhaps this master's own. Never fails: a refusal is a result. */
+    /** Removes a voter, possibly this master. Never fails: a rejection is returned as a result. */
     CompletableFuture<CommandResult> remove(String actor, String reason, HostPort master) {
         return master.equals(settings.self().raft())
                 ? recordBefore(
@@ -45,7 +45,7 @@ final class RaftMembershipService {
                 : recordAfter(actor, reason, master, MasterChange.REMOVED, log.removeMember(master));
     }
 
-    /** Lets another master lead. Never fails: a refusal is a result. */
+    /** Transfers leadership to another master. Never fails: a rejection is returned as a result. */
     CompletableFuture<CommandResult> transferLeadership(String actor, String reason, HostPort master) {
         return recordBefore(
                 actor,
@@ -72,7 +72,10 @@ final class RaftMembershipService {
         return result;
     }
 
-    /** Records a change before making it, since this leader couldn't record it afterwards. If the change fails, records that, too. */
+    /**
+     * Records a change before making it, because this master is no longer the leader afterwards. Also records a failure
+     * of the change.
+     */
     private CompletableFuture<CommandResult> recordBefore(
             String actor,
             String reason,

@@ -27,33 +27,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Publishes each group's wanted names, and keeps at it until every authoritative server shows them. Never delays a decision: it
- * has threads of its own. Only a leader publishes names.
+ * Publishes each group's desired DNS records, and retries until every authoritative server serves them. It has its own
+ * threads and never delays a decision. Only the leader publishes.
  *
- * <p>Work that comes up while a thread is free starts at once. Work that comes up while all threads are busy goes in one batch
- * with the next free thread. So a storm of switches costs the DNS servers a few messages, and no update waits for a batch to fill.
- * A server that doesn't answer holds up read-backs only: one thread is kept for updates.
+ * <p>Work starts immediately if a thread is free; otherwise the next free thread takes it as one batch. So a mass
+ * failover costs the DNS servers only a few messages, and no update waits for a batch to fill. An unresponsive server
+ * delays only read-backs, because one thread is reserved for updates.
  */
 public final class DnsPublisher implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DnsPublisher.class);
     private static final int THREADS = 4;
 
-    /** The most groups in one batch: as many as can all be read back within the usual limit. */
+    /** The maximum number of groups per batch: as many as can be read back within the default timeout. */
     private static final int MAX_BATCH_SIZE = 500;
 
     private static final long MIN_RETRY_MILLIS = 20;
     private static final long MAX_RETRY_MILLIS = 2_000;
 
     /**
-     * The number of differing read-backs in a row after which the update is sent again. Mostly a read-back differs only because a
-     * secondary is still catching up.
+     * The number of consecutive mismatching read-backs after which the update is resent. Usually a mismatch only means
+     * that a secondary is still catching up.
      */
     private static final int READS_BEFORE_RESEND = 8;
 
     /**
-     * The status of one group's names.
+     * The status of one group's DNS records.
      *
-     * @param timestampMillis when it was found
+     * @param timestampMillis when the status was determined
      */
     public record PublishStatus(
             DesiredRecords desired,
@@ -64,12 +64,14 @@ public final class DnsPublisher implements AutoCloseable {
         PublishStatus(DesiredRecords desired, boolean served, String detail, List<VerificationResult> results) {
             this(desired, served, detail, results, System.currentTimeMillis());
         }
-        /** Copies the readings. */
+        /** Copies the results. */
         public PublishStatus {
             results = List.copyOf(results);
         }
 
-        /** The names that must not exist and that no server shows. Empty until all servers serve the wanted names. */
+        /**
+         * The names that must not exist and that no server serves. Empty until all servers serve the desired records.
+         */
         public SortedSet<String> removedNames() {
             TreeSet<String> removedNames = new TreeSet<>();
             for (DesiredRecords.AddressName name : desired.names()) {
@@ -81,37 +83,37 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** A listener that is told whenever a group's status changes, on one of the publisher's threads. */
+    /** Notified whenever a group's status changes, on one of the publisher's threads. */
     @FunctionalInterface
     public interface Listener {
-        /** The status is new. */
+        /** Receives the new status. */
         void onStatusChanged(PublishStatus status);
     }
 
     /** The next step for a group; the first constant is the most urgent. */
     private enum Step {
         UPDATE,
-        /** Reads the names back until every server shows an update. */
+        /** Reads the records back until every server serves an update. */
         READ,
-        /** Checks names that were served when last seen. */
+        /** Periodically verifies records that were last seen as served. */
         CHECK
     }
 
     private enum TaskState {
         IDLE,
-        /** The work waits for a retry. */
+        /** The task is waiting for a retry. */
         BACKING_OFF,
         QUEUED,
         RUNNING
     }
 
-    /** The publishing state of one group. Guarded by the lock on the map of all works. */
+    /** The publishing state of one group. Guarded by {@code tasks}. */
     private static final class Task {
         final String group;
         DesiredRecords desired;
         TaskState state = TaskState.IDLE;
 
-        /** The number of the newest wait; the end of an older wait is ignored. */
+        /** Identifies the latest scheduled retry; older ones are ignored. */
         int retryId;
 
         int failures;
@@ -130,7 +132,7 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** The names that were wanted for a group when a thread began to work on it. */
+    /** A task and its desired records at the time when a worker picked it up. */
     private record Attempt(Task runWorker, DesiredRecords desired) {}
 
     /** Attempts at one step; none means that nothing is due. */
@@ -150,7 +152,7 @@ public final class DnsPublisher implements AutoCloseable {
     private final TreeMap<String, Task> tasks = new TreeMap<>();
 
     /**
-     * The queue of due work for each step; a work is in one queue at most, and only once. Guarded by {@code tasks}, as are the fields
+     * The queue of due tasks for each step; a task is queued at most once. Guarded by {@code tasks}, as are the fields
      * below.
      */
     private final EnumMap<Step, ArrayDeque<Task>> queues = new EnumMap<>(Step.class);
@@ -158,14 +160,14 @@ public final class DnsPublisher implements AutoCloseable {
     private final EnumMap<Step, Integer> busyWorkers = new EnumMap<>(Step.class);
     private int idleWorkers = THREADS;
 
-    /** For each server, the number of groups whose names it doesn't show. */
+    /** For each server, the number of groups whose desired records it does not serve. */
     private final TreeMap<String, Integer> behindByServer = new TreeMap<>();
 
     /**
-     * Publishes nothing yet.
+     * Creates an idle publisher.
      *
-     * @param timeout the time limit for each update and each read-back
-     * @param verifyIntervalMillis how often names that are served are read back again
+     * @param timeout the timeout of each update and each read-back
+     * @param verifyIntervalMillis the interval at which served records are verified again
      */
     public DnsPublisher(DnsProvider provider, Duration timeout, long verifyIntervalMillis, Listener listener) {
         this(provider, timeout, verifyIntervalMillis, listener, DnsPublisher::backoffMillis);
@@ -199,7 +201,7 @@ public final class DnsPublisher implements AutoCloseable {
         return thread;
     }
 
-    /** Sets the names that shall be served from now on. Returns at once; the same names again change nothing. */
+    /** Sets a group's desired records. Does not block; a no-op if they are unchanged. */
     public void publish(DesiredRecords desired) {
         synchronized (tasks) {
             Task task = tasks.get(desired.group());
@@ -219,10 +221,10 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     /**
-     * Sends a group's names again, whatever the servers showed last, and reads them back.
+     * Republishes a group's records regardless of their last status, and reads them back.
      *
      * @param group empty for all
-     * @return how many groups' names go out
+     * @return the number of groups that are republished
      */
     public int repair(String group) {
         int sent = 0;
@@ -259,7 +261,7 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     /**
-     * Reads the names back from all servers now.
+     * Reads the records back from all servers now.
      *
      * @param group the group's name; empty for all groups
      * @return completes when the statuses are newer than this call
@@ -300,7 +302,7 @@ public final class DnsPublisher implements AutoCloseable {
         return new PublishStatus(desired, served, served ? "" : firstProblem(results), results);
     }
 
-    /** Stops keeping a group's names: the group was removed, and its names are gone. */
+    /** Stops managing a deleted group whose records have been removed. */
     public void remove(String group) {
         synchronized (tasks) {
             Task task = tasks.remove(group);
@@ -313,7 +315,7 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** Stops keeping the names of all groups, since this master doesn't lead. */
+    /** Stops managing all groups, because this master is not the leader. */
     public void removeAll() {
         synchronized (tasks) {
             tasks.clear();
@@ -322,12 +324,12 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** The name of the provider that keeps the zone, for operators. */
+    /** The DNS provider's name, for operators. */
     public String provider() {
         return provider.name();
     }
 
-    /** The status of one group's names; null before the first attempt to publish them. */
+    /** The status of one group's records; null before the first attempt to publish them. */
     public @Nullable PublishStatus status(String group) {
         synchronized (tasks) {
             Task task = tasks.get(group);
@@ -335,14 +337,16 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** For each authoritative server, the number of groups whose names it didn't show as wanted when last seen. */
+    /**
+     * For each authoritative server, the number of groups whose desired records it did not serve at the last read-back.
+     */
     public SortedMap<String, Integer> behindByServer() {
         synchronized (tasks) {
             return new TreeMap<>(behindByServer);
         }
     }
 
-    /** Sets a group's status, and keeps {@link #behindByServer} true. Holds the lock. */
+    /** Sets a group's status and updates {@link #behindByServer}. The caller holds the lock. */
     private void setStatus(Task task, @Nullable PublishStatus status) {
         adjustBehind(task.status, -1);
         task.status = status;
@@ -356,7 +360,10 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** The future obstacles that the newest regular check of a group's names found. */
+    /**
+     * Returns the warnings from the last periodic check of a group's records: problems that would affect a future
+     * update.
+     */
     public List<Problem> warnings(String group) {
         synchronized (tasks) {
             Task task = tasks.get(group);
@@ -364,7 +371,7 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** Moves the work from its present place into the queue for this step. The caller holds the lock. */
+    /** Moves the task to the queue for this step. The caller holds the lock. */
     private void enqueue(Task task, Step step) {
         if (task.state == TaskState.QUEUED) {
             queues.values().forEach(queue -> queue.remove(task));
@@ -386,7 +393,7 @@ public final class DnsPublisher implements AutoCloseable {
         return busyWorkers.getOrDefault(step, 0);
     }
 
-    /** Puts the work into a queue after a delay. The caller holds the lock. */
+    /** Enqueues the task after a delay. The caller holds the lock. */
     private void scheduleRetry(Task task, long millis) {
         task.state = TaskState.BACKING_OFF;
         int retryId = ++task.retryId;
@@ -415,7 +422,7 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** Takes the most urgent batch that is due and allowed. If there is none, the thread counts as idle, and ends. */
+    /** Takes the most urgent batch that is due and allowed. If there is none, the worker becomes idle. */
     private Batch nextBatch() {
         synchronized (tasks) {
             for (Step step : Step.values()) {
@@ -435,7 +442,10 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** True if a thread may take this step now. Otherwise a thread that is busy with a similar step takes it up once it is done. */
+    /**
+     * True if a worker may start this step now. Otherwise a worker that is busy with a similar step picks it up
+     * afterwards.
+     */
     private boolean canStart(Step step) {
         return switch (step) {
             case UPDATE -> true;
@@ -567,8 +577,8 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     /**
-     * Asks the provider for warnings, after a regular read-back of served names. Runs on a thread of its own, since it must not delay a
-     * switch's update.
+     * Queries the provider for warnings after a periodic read-back of served records. Runs on its own thread, so that
+     * it never delays a switch's update.
      */
     private void checkWarnings(Task task, DesiredRecords desired) {
         synchronized (tasks) {
@@ -600,7 +610,10 @@ public final class DnsPublisher implements AutoCloseable {
         return "no authoritative server is configured";
     }
 
-    /** Queues a check of all served names. Somebody may have changed the zone by hand, or a secondary may have fallen behind. */
+    /**
+     * Queues a check of all served records. The zone may have been edited manually, or a secondary may have fallen
+     * behind.
+     */
     private void verifyAll() {
         synchronized (tasks) {
             for (Task task : tasks.values()) {
@@ -611,7 +624,7 @@ public final class DnsPublisher implements AutoCloseable {
         }
     }
 
-    /** Ends the threads; the zone stays as it is. */
+    /** Stops the threads and leaves the zone unchanged. */
     @Override
     public void close() {
         timer.shutdownNow();

@@ -20,9 +20,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This master's own DNS server: it answers from what this master has applied, whether or not there is a leader. After a start it
- * answers SERVFAIL until this master has all that a quorum had committed by then, and the agents have confirmed that the log is current.
- * Otherwise it could replace newer records in caches and secondaries with old ones.
+ * The embedded DNS server. It serves this master's applied state, with or without a leader. After a start it returns
+ * SERVFAIL until this master has applied everything committed by then and the agents have confirmed that the log is
+ * current. Otherwise it could replace newer records in caches and secondaries with stale ones.
  */
 public final class EmbeddedDnsServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EmbeddedDnsServer.class);
@@ -41,11 +41,11 @@ public final class EmbeddedDnsServer implements AutoCloseable {
     private long servedIndex = -1;
 
     /**
-     * Answers nothing yet.
+     * Creates the server without starting it.
      *
-     * @param catchUp completes once {@link #onApplied} was called with all that was committed before; fails if no quorum can be asked
+     * @param catchUp completes once {@link #onApplied} has seen every entry committed before; fails without a quorum
      * @param awaitsAgents see {@link org.haarbiter.master.core.Arbiter#awaitsAgents}
-     * @param staleness gives the age of this master's state to clients that ask for it; called on any thread
+     * @param staleness returns the age of this master's state for clients that query it; called on any thread
      */
     public EmbeddedDnsServer(
             EmbeddedDnsSettings settings,
@@ -110,12 +110,15 @@ public final class EmbeddedDnsServer implements AutoCloseable {
         }
     }
 
-    /** By group, why its names can't be served. Any thread. */
+    /** Returns, by group, why its records cannot be served. Thread-safe. */
     public SortedMap<String, Problem> problems() {
         return problems;
     }
 
-    /** Why these records can't be put into the zone; null where they can. On the thread of {@link #onApplied}. */
+    /**
+     * Returns why these records cannot be added to the zone; null if they can. Call it on the thread of
+     * {@link #onApplied}.
+     */
     public @Nullable String problem(StaticRecords records, ClusterState state) {
         return zoneBuilder.problem(records, state);
     }

@@ -16,13 +16,13 @@ import org.haarbiter.dns.server.DnsServerSettings;
 import org.haarbiter.dns.server.EmbeddedDnsProvider;
 
 /**
- * A zone that the masters answer for themselves.
+ * The settings of a zone served by the embedded DNS server.
  *
- * @param zone the zone's name, in small letters with a final dot
- * @param servers the address of every authoritative server: the masters' servers, and the servers that copy the zone
- * @param server the settings of this master's own DNS server
- * @param nameServers the names of the zone's servers, with the addresses of those that are in the zone
- * @param sitesByRegion for the clients of each region, sites in the order in which replicas there are preferred for reading
+ * @param zone the zone's name, in lower case with a trailing dot
+ * @param servers the address of every authoritative server: the masters and the secondaries
+ * @param server the settings of this master's DNS server
+ * @param nameServers the zone's name servers, with the addresses of those that are inside the zone
+ * @param sitesByRegion for each client region, the sites in order of preference for reads
  */
 public record EmbeddedDnsSettings(
         String zone,
@@ -41,9 +41,9 @@ public record EmbeddedDnsSettings(
     }
 
     /**
-     * Reads section {@code dns} of a master's settings; mistakes are noted in the section.
+     * Reads the {@code dns} section of a master's settings and records errors in it.
      *
-     * @param name the zone's name, in any case and with or without the final dot
+     * @param name the zone's name, in any case and with or without the trailing dot
      */
     public static EmbeddedDnsSettings read(SettingsSection section, String name) {
         String lowerCase = name.toLowerCase(Locale.ROOT);

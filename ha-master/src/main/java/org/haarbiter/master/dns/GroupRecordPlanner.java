@@ -17,23 +17,23 @@ import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names that the zone shall hold for a group; they follow from the log alone. The write name holds only the primary's address,
- * or its nodes' addresses if the primary is a cluster. The read name holds the addresses of the replicas that are well. If there
- * is none it holds the primary's, since a name that doesn't resolve helps nobody. The name of each traffic class follows its rule.
+ * Derives a group's desired DNS records from the replicated state alone. The write name resolves to the primary, or to
+ * its nodes if the primary is an Elasticsearch cluster. The read name resolves to the healthy replicas, or to the
+ * primary if there are none, so that it always resolves. Each traffic class resolves according to its target.
  *
- * @param writeName template of the write name, with {@code {group}} in it, relative to the zone
+ * @param writeName template of the write name, containing {@code {group}}, relative to the zone
  * @param readName template of the read name, in the same form
- * @param ttlSeconds the TTL of all these names
+ * @param ttlSeconds the TTL of all these records
  */
 public record GroupRecordPlanner(String writeName, String readName, int ttlSeconds) {
 
     private static final String GROUP_PLACEHOLDER = "{group}";
 
     /**
-     * A group's names, and their problems.
+     * A group's DNS records and their problems.
      *
-     * @param records the names that the zone shall hold
-     * @param problems traffic classes that aren't where they belong, and members that no name can lead to
+     * @param records the desired records
+     * @param problems traffic classes without a healthy pinned member, and members without an IP address
      */
     public record Plan(DesiredRecords records, List<Problem> problems) {
         /** Copies the problems. */
@@ -42,7 +42,10 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
         }
     }
 
-    /** The group's names. Until a switch has chosen its candidate, the names and their epoch stay as they were. */
+    /**
+     * Plans a group's records. During a switch, the records and their epoch stay unchanged until a candidate is
+     * selected.
+     */
     public Plan plan(Group group) {
         List<DesiredRecords.AddressName> names = new ArrayList<>();
         names.add(addressName(writeNameOf(group.name()), primary(group), group));
@@ -71,9 +74,10 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * The name of a group of endpoints, as it is served to clients that belong to no region.
+     * Plans an endpoint group's record as served to clients outside any region.
      *
-     * @param sitesByRegion the sites of each region, the nearest first. Other regions' clients take a part of the endpoints' capacity
+     * @param sitesByRegion the sites of each region, nearest first. Clients of other regions use part of the endpoints'
+     *     capacity
      */
     public DesiredRecords plan(EndpointGroup group, SortedMap<String, List<String>> sitesByRegion) {
         List<String> addresses = group.addresses(sitesByRegion).getOrDefault("", List.of());
@@ -85,7 +89,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * The name of a removed group of endpoints, marked as a name that must not exist.
+     * Plans the removal of a deleted endpoint group's record.
      *
      * @param index the index of the log entry that removed the group
      */
@@ -94,7 +98,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
                 name, index, epochName(name), List.of(new DesiredRecords.AddressName(name, List.of(), ttlSeconds)));
     }
 
-    /** The names of a forgotten group of databases, all marked as names that must not exist. */
+    /** Plans the removal of all records of a deleted database group. */
     public DesiredRecords planDeletedGroup(String group, GroupTombstone tombstone) {
         List<DesiredRecords.AddressName> names = new ArrayList<>();
         names.add(new DesiredRecords.AddressName(writeNameOf(group), List.of(), ttlSeconds));
@@ -103,7 +107,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
         return new DesiredRecords(group, tombstone.epoch(), epochName(group), names);
     }
 
-    /** Why no traffic class or group of endpoints may have this name; null where one may. */
+    /** Returns why a traffic class or endpoint group cannot have this name; null if it can. */
     public @Nullable String nameConflict(String name, SortedSet<String> groups) {
         for (String group : groups) {
             if (name.equals(writeNameOf(group))
@@ -116,8 +120,8 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     }
 
     /**
-     * The reason why a future group of databases might need this name. Null if no group could, or if the templates would let any name
-     * be a group's.
+     * Returns why this name could conflict with a future database group. Null if it cannot, or if the templates match
+     * every name.
      */
     public @Nullable String potentialNameConflict(String name) {
         for (String template : List.of(writeName, readName)) {
@@ -135,7 +139,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
         return null;
     }
 
-    /** The name of the record that says since which epoch the group's names are as they are. */
+    /** The name of the record that holds the epoch of the group's current records. */
     static String epochName(String group) {
         return "_ha-epoch." + group;
     }

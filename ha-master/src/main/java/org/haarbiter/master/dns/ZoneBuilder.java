@@ -28,22 +28,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The zone that the masters' own DNS servers serve; it follows from the log alone. It holds the names of all groups, their epochs,
- * and the records that operators have added. The serial number is the index of the entry that last changed the zone. Confined to
- * one thread; cheap if few groups changed.
+ * Builds the embedded DNS server's zone from the replicated state alone. The zone contains the records and epochs of
+ * all groups, and the static records added by operators. The serial is the index of the entry that last changed the
+ * zone. Confined to one thread; cheap if few groups changed.
  */
 public final class ZoneBuilder {
     private static final Logger LOG = LoggerFactory.getLogger(ZoneBuilder.class);
 
-    /** Secondaries that miss a notification ask after so many seconds. */
+    /** The SOA refresh: how soon a secondary that misses a NOTIFY polls for changes. */
     private static final int REFRESH_SECONDS = 60;
 
     private static final int RETRY_SECONDS = 10;
 
-    /** How long a secondary goes on answering without any master. Old names of databases are better than none. */
+    /**
+     * The SOA expire: how long a secondary keeps serving without any master. Stale database records are better than
+     * none.
+     */
     private static final int EXPIRE_SECONDS = 7 * 86_400;
 
-    /** How long resolvers may remember that a name doesn't exist. */
+    /** The negative caching TTL. */
     private static final int MINIMUM_SECONDS = 1;
 
     private static final int APEX_TTL_SECONDS = 3_600;
@@ -55,10 +58,10 @@ public final class ZoneBuilder {
     private ZoneContents contents;
     private ClusterState previous = ClusterState.empty();
 
-    /** The names that each group, of databases or of endpoints, has put into the zone. */
+    /** The names in the zone that each database group or endpoint group owns. */
     private final TreeMap<String, SortedSet<String>> namesByGroup = new TreeMap<>();
 
-    /** By group, why its names can't stand in a zone. */
+    /** By group, why its records are invalid. */
     private final TreeMap<String, Problem> problems = new TreeMap<>();
 
     private SortedSet<String> staticNames = new TreeSet<>();
@@ -67,9 +70,9 @@ public final class ZoneBuilder {
      * Starts with the zone of an empty state.
      *
      * @param zone the zone's name, such as {@code db.example}
-     * @param nameServers the addresses of the zone's servers, by name; the first server stands in the SOA record. Relative names get
-     *     address records
-     * @param sitesByRegion for the clients of a region, sites in the order in which replicas there are preferred for reading
+     * @param nameServers the addresses of the zone's name servers, by name; the first is named in the SOA record.
+     *     Relative names get address records
+     * @param sitesByRegion for each client region, the sites in order of preference for reads
      */
     public ZoneBuilder(
             String zone,
@@ -99,7 +102,7 @@ public final class ZoneBuilder {
         this.contents = empty;
     }
 
-    /** The zone as this state wants it. */
+    /** Returns the zone for this state. */
     public ZoneContents build(ClusterState state) {
         long serial = state.dnsIndex() & ZoneContents.MAX_SERIAL;
         ZoneContents.Builder builder = contents.next(serial);
@@ -119,8 +122,8 @@ public final class ZoneBuilder {
     }
 
     /**
-     * Takes the names of forgotten groups out of the zone. The epoch record stays until every server was seen without the names, so
-     * that a read-back finds it.
+     * Removes the records of deleted groups. The epoch record stays until the removal is verified on every server,
+     * because the read-back needs it.
      */
     private void putDeletedGroups(ClusterState state, ZoneContents.Builder builder) {
         state.tombstones().forEach((name, tombstone) -> {
@@ -145,7 +148,7 @@ public final class ZoneBuilder {
                 put(group.name(), recordSets(group), builder);
             }
         }
-        // The epoch stays until every server was seen without the name, so that a read-back finds it.
+        // The epoch record stays until the removal is verified on every server, because the read-back needs it.
         state.removedEndpoints().forEach((name, index) -> {
             if (!index.equals(previous.removedEndpoints().get(name))) {
                 put(name, new TreeMap<>(Map.of(GroupRecordPlanner.epochName(name), epochRecord(index))), builder);
@@ -194,12 +197,12 @@ public final class ZoneBuilder {
                 new RecordSet(RecordType.TXT, EPOCH_TTL_SECONDS, List.of(new RecordData.Text(Long.toString(epoch)))));
     }
 
-    /** By group, why its names can't stand in the zone; as of the last state. */
+    /** Returns, by group, why its records are invalid, as of the last build. */
     public SortedMap<String, Problem> problems() {
         return Collections.unmodifiableSortedMap(new TreeMap<>(problems));
     }
 
-    /** Why a person can't put these records into the zone; null where nothing speaks against them. */
+    /** Returns why these static records cannot be added to the zone; null if they can. */
     public @Nullable String problem(StaticRecords records, ClusterState state) {
         if (!records.region().isEmpty()) {
             if (!sitesByRegion.containsKey(records.region())) {
@@ -244,7 +247,7 @@ public final class ZoneBuilder {
         put(group.name(), sets, builder);
     }
 
-    /** Replaces all records of the group by these. */
+    /** Replaces all records of the group with these. */
     private void put(String group, SortedMap<String, List<RecordSet>> sets, ZoneContents.Builder builder) {
         String problem = problem(sets);
         if (problem != null) {
@@ -267,7 +270,7 @@ public final class ZoneBuilder {
     }
 
     /**
-     * The reason why these records can't stand in a zone; null if they can. One group's mistake must not block the zone's updates for
+     * Returns why these records are invalid; null if they are valid. One group's error must not block zone updates for
      * all other groups.
      */
     private @Nullable String problem(SortedMap<String, List<RecordSet>> sets) {
@@ -301,7 +304,10 @@ public final class ZoneBuilder {
         return byRegion;
     }
 
-    /** The A and AAAA records for the addresses. A region with addresses of only one kind gets the common records of the other kind. */
+    /**
+     * The A and AAAA records for the addresses. A region with only one address family gets the default records of the
+     * other.
+     */
     private static List<RecordSet> addressSets(
             List<String> addresses, int ttlSeconds, SortedMap<String, List<String>> byRegion) {
         List<RecordSet> sets = new ArrayList<>();
@@ -344,7 +350,7 @@ public final class ZoneBuilder {
         }
         byName.forEach((name, staticRecords) -> {
             if (groupOf(name) != null) {
-                return; // a group that came later has it now
+                return; // a group created later now owns this name
             }
             List<RecordSet> sets = List.of();
             String problem;
@@ -355,7 +361,7 @@ public final class ZoneBuilder {
                 problem = e.getMessage();
             }
             if (problem != null) {
-                // They were checked before they came into the log, but perhaps against other DNS settings.
+                // They were validated before the commit, but possibly against other DNS settings.
                 LOG.error("the records that were set by hand at {} can't stand in the zone: {}", name, problem);
             }
             if (problem != null || sets.isEmpty()) {
@@ -375,7 +381,7 @@ public final class ZoneBuilder {
                 .orElse(null);
     }
 
-    /** The record sets of one name. Regional records whose usual records were removed are left out until there are usual records again. */
+    /** The record sets of one name. Regional records are omitted while they have no default records. */
     private static List<RecordSet> toRecordSets(List<StaticRecords> staticRecords) {
         List<RecordSet> sets = new ArrayList<>();
         for (StaticRecords defaults : staticRecords) {

@@ -1,4 +1,4 @@
-/** Brings the DNS zone to what the log says. */
+/** Keeps the DNS zone in sync with the replicated state. */
 @NullMarked
 package org.haarbiter.master.dns;
 

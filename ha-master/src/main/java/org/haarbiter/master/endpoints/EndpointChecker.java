@@ -22,13 +22,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks every endpoint for as long as the log names it, on every master. One thread does all checks. Each endpoint has its own
- * schedule and one check at a time. At most {@link #MAX_CONCURRENT} endpoints are checked at once.
+ * Runs health checks on every endpoint in the replicated state, on every master. One thread runs all checks. Each
+ * endpoint has its own schedule and one check at a time. At most {@link #MAX_CONCURRENT} endpoints are checked at once.
  */
 public final class EndpointChecker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(EndpointChecker.class);
 
-    /** The most connections that are open at once. A further check that is due waits for one of them to end. */
+    /** The maximum number of concurrent connections. Further checks are queued. */
     static final int MAX_CONCURRENT = 512;
 
     private static final int MAX_INITIAL_DELAY_MILLIS = 500;
@@ -49,15 +49,15 @@ public final class EndpointChecker implements AutoCloseable {
     private final Ticker ticker;
     private final RandomGenerator random;
 
-    // These three are the loop's.
+    // These three fields are confined to the event loop.
     private final TreeMap<EndpointKey, Target> targets = new TreeMap<>();
     private final ArrayDeque<Target> waiting = new ArrayDeque<>();
     private int inFlight;
 
     /**
-     * Checks nothing yet, and starts no thread before {@link #setEndpoints}.
+     * Creates an idle checker; no thread starts before {@link #setEndpoints}.
      *
-     * @param random chooses when each endpoint is checked; used by one thread
+     * @param random the source of scheduling jitter; used by one thread
      */
     public EndpointChecker(Ticker ticker, RandomGenerator random) {
         this.ticker = ticker;
@@ -65,14 +65,13 @@ public final class EndpointChecker implements AutoCloseable {
     }
 
     /**
-     * Sets the endpoints to check: those that the log names now. Any thread; returns at once. An endpoint whose check is unchanged
-     * keeps its known state.
+     * Sets the endpoints to check. Thread-safe; does not block. An endpoint whose check is unchanged keeps its state.
      */
     public void setEndpoints(SortedMap<String, EndpointGroup> groups) {
         loop.execute(() -> reconcile(groups));
     }
 
-    /** This master's present findings about the endpoints. Any thread; fails after the checks are closed. */
+    /** Returns this master's current check results. Thread-safe; fails after {@link #close}. */
     public CompletableFuture<EndpointReport> report() {
         return CompletableFuture.supplyAsync(this::buildReport, loop);
     }
@@ -115,7 +114,7 @@ public final class EndpointChecker implements AutoCloseable {
         return new EndpointReport(groups);
     }
 
-    /** Ends the thread and every check; returns when that is done. */
+    /** Cancels all checks and waits for the thread to stop. */
     @Override
     public void close() {
         loop.submit(() -> reconcile(new TreeMap<>())).awaitUninterruptibly();
@@ -173,7 +172,7 @@ public final class EndpointChecker implements AutoCloseable {
             try {
                 newProbe.start();
             } catch (RuntimeException e) {
-                // The fault is this master's, and the endpoint isn't to suffer from it.
+                // A local error must not count against the endpoint.
                 LOG.error("endpoint {} of {} can't be checked", key.endpoint(), key.group(), e);
                 newProbe.cancel();
             }
@@ -219,7 +218,7 @@ public final class EndpointChecker implements AutoCloseable {
             }
         }
 
-        /** The finding about this endpoint; null if nothing is known, or nothing that is new enough to act upon. */
+        /** The latest result for this endpoint; null if there is none or it is stale. */
         EndpointReport.@Nullable CheckResult latestResult() {
             Boolean healthy = riseFall.healthy();
             long ttlMillis = (long) RESULT_TTL_INTERVALS * check.intervalMillis() + check.timeoutMillis();

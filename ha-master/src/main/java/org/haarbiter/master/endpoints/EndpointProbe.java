@@ -40,8 +40,8 @@ import org.haarbiter.master.core.state.EndpointCheck;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One check of one endpoint: connects, says and hears what the check wants, closes, and only then tells the outcome, once.
- * Follows no redirect. Confined to its event loop.
+ * One health check of one endpoint. It connects, exchanges data as the check requires, closes the connection, and only
+ * then reports the outcome, exactly once. It follows no redirects. Confined to its event loop.
  */
 final class EndpointProbe {
     private static final int MAX_HEADER_BYTES = 16 * 1024;
@@ -51,17 +51,17 @@ final class EndpointProbe {
     private static final int HTTP_PORT = 80;
     private static final int HTTPS_PORT = 443;
 
-    /** What a check found. */
+    /** The result of a check. */
     enum Result {
-        /** The endpoint did what was expected. */
+        /** The endpoint responded as expected. */
         SUCCESS,
-        /** The endpoint didn't do what was expected. */
+        /** The endpoint did not respond as expected. */
         FAILURE,
-        /** This master could not make the check, which tells nothing about the endpoint. */
+        /** This master could not run the check, so the endpoint's health is unknown. */
         UNKNOWN
     }
 
-    /** The result of a check, with a detail for operators on what the check met. */
+    /** The result of a check, with details for operators. */
     record Outcome(Result result, String detail) {}
 
     private final EventLoop loop;
@@ -80,7 +80,7 @@ final class EndpointProbe {
     /**
      * Prepares the check.
      *
-     * @param onDone gets the outcome; called on the loop, once, with nothing left open
+     * @param onDone receives the outcome; called once, on the loop, after the connection is closed
      */
     EndpointProbe(
             EventLoop loop,
@@ -100,7 +100,7 @@ final class EndpointProbe {
     /**
      * Starts the check. Called once, on the loop.
      *
-     * @throws IllegalStateException if this master can't do TLS; then nothing is open
+     * @throws IllegalStateException if TLS is unavailable on this master; no connection is opened then
      */
     void start() {
         SslContext context = check.kind().usesTls() ? tls.context(check.verifyCertificate()) : null;
@@ -110,7 +110,7 @@ final class EndpointProbe {
                 .group(loop)
                 .channel(NioSocketChannel.class)
                 .option(ChannelOption.TCP_NODELAY, true)
-                // The limit is kept above, for all steps together.
+                // timeoutTask covers all steps together.
                 .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, 0)
                 .handler(new ChannelInitializer<SocketChannel>() {
                     @Override
@@ -164,10 +164,10 @@ final class EndpointProbe {
         SslHandler handler =
                 context.newHandler(socket.alloc(), check.host().isEmpty() ? address : check.host(), check.port());
         SSLParameters parameters = handler.engine().getSSLParameters();
-        // Without a trusted authority the name in a certificate proves nothing.
+        // Host name verification is meaningless without a trusted CA.
         parameters.setEndpointIdentificationAlgorithm(check.verifyCertificate() ? "HTTPS" : "");
         handler.engine().setSSLParameters(parameters);
-        // The limit is kept for all steps together; nobody waits for a farewell.
+        // timeoutTask covers all steps together. Do not wait long for close_notify.
         handler.setHandshakeTimeoutMillis(0);
         handler.setCloseNotifyFlushTimeoutMillis(CLOSE_NOTIFY_MILLIS);
         return handler;
@@ -196,7 +196,7 @@ final class EndpointProbe {
         return check.port() == defaultPort ? host : host + ":" + check.port();
     }
 
-    /** Ends the check at once, without a finding. On the loop. */
+    /** Cancels the check immediately, with an unknown result. Called on the loop. */
     void cancel() {
         finish(Result.UNKNOWN, "abandoned, " + step);
     }
@@ -204,7 +204,7 @@ final class EndpointProbe {
     private void onTimeout() {
         long overrunNanos = ticker.nanos() - deadlineNanos;
         if (overrunNanos > TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis()) / 2) {
-            // Its own clock has run on without it: the silence may be this master's.
+            // The timer fired late, so this master may have stalled rather than the endpoint.
             finish(Result.UNKNOWN, "this master stood still while " + step);
         } else {
             finish(Result.FAILURE, "nothing within " + check.timeoutMillis() + " ms, " + step);
@@ -219,7 +219,7 @@ final class EndpointProbe {
         String text = root == null
                 ? "no reason given"
                 : root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
-        // What this master has too little of is no fault of the endpoint.
+        // Local resource exhaustion must not count against the endpoint.
         boolean localFailure = root instanceof BindException || text.contains("Too many open files");
         finish(localFailure ? Result.UNKNOWN : Result.FAILURE, step + ": " + text);
     }
@@ -244,7 +244,7 @@ final class EndpointProbe {
         }
     }
 
-    /** Reads the answer to the request. */
+    /** Reads the HTTP response. */
     private final class ResponseHandler extends SimpleChannelInboundHandler<HttpObject> {
         private final byte[] expected = check.expectedBody().getBytes(StandardCharsets.UTF_8);
         private final ByteBuf body = Unpooled.buffer(0, EndpointCheck.BODY_LIMIT_BYTES);
@@ -319,7 +319,7 @@ final class EndpointProbe {
         }
     }
 
-    /** The last handler, for the events that no other handler has taken. */
+    /** The last handler, for events that no other handler has consumed. */
     private final class TailHandler extends ChannelInboundHandlerAdapter {
         @Override
         public void channelInactive(ChannelHandlerContext context) {

@@ -14,13 +14,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * While this master leads, asks every master, itself included, for its findings about the endpoints, and tells the arbiter. Each
- * master gets one question at a time. {@link #tick} runs on the loop's thread; the rest is thread-safe.
+ * On the leader, collects the endpoint check results of every master, including itself, and passes them to the arbiter.
+ * At most one request per master is in flight. {@link #tick} runs on the loop's thread; the rest is thread-safe.
  */
 public final class EndpointVoteCollector {
     private static final Logger LOG = LoggerFactory.getLogger(EndpointVoteCollector.class);
 
-    /** The number of rounds in one silence. A master's report counts for two silences: a lost answer or two must not make it expire. */
+    /**
+     * The number of rounds per heartbeat timeout. A report is valid for two timeouts, so one or two lost responses do
+     * not expire it.
+     */
     private static final int ROUNDS_PER_TIMEOUT = 2;
 
     private final Masters masters;
@@ -32,10 +35,10 @@ public final class EndpointVoteCollector {
     private long requestedNanos = Long.MIN_VALUE / 2;
 
     /**
-     * Asks no master yet.
+     * Creates an idle collector.
      *
-     * @param localReport gives this master's findings
-     * @param peerReport gives the findings of the master with this name; fails if that master can't be reached
+     * @param localReport returns this master's check results
+     * @param peerReport returns the check results of the named master; fails if that master is unreachable
      * @param arbiterThread runs a task on the arbiter's thread
      */
     public EndpointVoteCollector(
@@ -51,7 +54,7 @@ public final class EndpointVoteCollector {
         this.arbiterThread = arbiterThread;
     }
 
-    /** Starts a round if one is due. On the loop's thread; returns at once. */
+    /** Starts a round if one is due. Called on the loop's thread; does not block. */
     public void tick(Arbiter arbiter, long nowNanos) {
         if (!arbiter.isLeader() || arbiter.state().endpoints().isEmpty() || nowNanos - requestedNanos < intervalNanos) {
             return;
@@ -73,7 +76,7 @@ public final class EndpointVoteCollector {
                     if (failure == null) {
                         arbiterThread.accept(arbiter -> arbiter.recordEndpointReport(master, report, nowNanos));
                     } else {
-                        // It counts for neither side, and hactl endpoint show says so.
+                        // The master counts as abstaining, which hactl endpoint show displays.
                         LOG.debug(
                                 "master {} doesn't say what it finds of the endpoints: {}", master, failure.toString());
                     }

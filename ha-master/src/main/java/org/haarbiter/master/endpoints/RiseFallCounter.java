@@ -2,7 +2,10 @@ package org.haarbiter.master.endpoints;
 
 import org.jspecify.annotations.Nullable;
 
-/** Counts consecutive checks of one endpoint, so that a single failure or success moves no clients. Not thread-safe. */
+/**
+ * Counts consecutive check results of one endpoint, so that a single failure or success does not redirect clients. Not
+ * thread-safe.
+ */
 public final class RiseFallCounter {
     private final int rise;
     private final int fall;
@@ -10,17 +13,20 @@ public final class RiseFallCounter {
     private int oppositeStreak;
 
     /**
-     * Starts without any known health.
+     * Starts with unknown health.
      *
-     * @param rise the number of successes in a row that make the endpoint healthy
-     * @param fall the number of failures in a row that make the endpoint unhealthy
+     * @param rise the number of consecutive successes that make the endpoint healthy
+     * @param fall the number of consecutive failures that make the endpoint unhealthy
      */
     public RiseFallCounter(int rise, int fall) {
         this.rise = rise;
         this.fall = fall;
     }
 
-    /** Counts the next check. The very first check decides alone, since something has to be known before clients come. */
+    /**
+     * Records a check result. The first result sets the health immediately, because it must be known before clients
+     * arrive.
+     */
     public void recordResult(boolean success) {
         if (healthy == null) {
             healthy = success;
@@ -37,7 +43,7 @@ public final class RiseFallCounter {
         return healthy;
     }
 
-    /** The number of checks in a row that contradicted the present health; 0 if the last check agreed. */
+    /** The number of consecutive checks that contradicted the current health; 0 if the last check agreed. */
     int oppositeStreak() {
         return oppositeStreak;
     }

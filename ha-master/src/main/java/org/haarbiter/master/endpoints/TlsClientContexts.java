@@ -8,19 +8,19 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The TLS contexts that checks share, so that sessions are resumed instead of begun anew each time. A context is made when first
- * needed: the bundle of authorities takes a while to read. Confined to the checks' event loop.
+ * The TLS contexts that checks share, so that sessions are resumed. They are created lazily because loading the CA
+ * bundle is slow. Confined to the checks' event loop.
  */
 final class TlsClientContexts {
     private @Nullable SslContext insecure;
     private @Nullable SslContext verifying;
 
     /**
-     * The TLS context for one check.
+     * Returns the TLS context for one check.
      *
-     * @param verify whether the server's certificate must be from an authority that this Java installation trusts. A check that
-     *     only asks whether somebody answers sends no secret, and takes any certificate
-     * @throws IllegalStateException if this Java installation can't do TLS, or can't read its authorities
+     * @param verify whether the server's certificate must be from a CA that the JVM trusts. A plain liveness check
+     *     sends no secrets and accepts any certificate
+     * @throws IllegalStateException if the JVM does not support TLS or cannot read its trust store
      */
     SslContext context(boolean verify) {
         SslContext cached = verify ? verifying : insecure;

@@ -1,4 +1,4 @@
-/** Checks the endpoints that aren't databases, and tells the leader what each master finds. */
+/** Runs health checks on non-database endpoints and collects each master's results on the leader. */
 @NullMarked
 package org.haarbiter.master.endpoints;
 

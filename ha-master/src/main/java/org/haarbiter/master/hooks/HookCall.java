@@ -12,10 +12,10 @@ import org.haarbiter.master.core.state.PendingHooks.End;
 import org.haarbiter.master.core.state.PendingHooks.Switch;
 
 /**
- * One run of a hook that is due for a switch. The "before" hook is due while the switch is under way, the "after" hook once it
- * is over.
+ * A hook invocation that is due for a switch. The "before" hook is due while the switch is in progress, the "after"
+ * hook once it has ended.
  *
- * @param group the group as the log has it
+ * @param group the group in the replicated state
  * @param switchInfo the switch
  */
 record HookCall(Group group, Switch switchInfo) {
@@ -48,10 +48,10 @@ record HookCall(Group group, Switch switchInfo) {
     }
 
     /**
-     * The log entry that records this call, once the hook has been run.
+     * Creates the log entry that records this call after the hook has run.
      *
-     * @param text how the hook ended
-     * @param details further details for the switch log
+     * @param text the hook's result
+     * @param details further details for the audit log
      */
     FleetEntries.HookFinished toLogEntry(String text, SortedMap<String, String> details, long timestampMillis) {
         TreeMap<String, String> allDetails = new TreeMap<>(details);
@@ -89,7 +89,7 @@ record HookCall(Group group, Switch switchInfo) {
                 found == null ? "" : Integer.toString(found.address().port()));
     }
 
-    /** Adds the variables that orchestrator gives its hooks, as far as there are values for them. */
+    /** Adds the variables that orchestrator passes to its hooks, where an equivalent value exists. */
     private void putOrchestratorVariables(Map<String, String> environment, boolean completed) {
         List<String> replicas = group.members().values().stream()
                 .filter(member -> !member.name().equals(switchInfo.from()))

@@ -10,24 +10,24 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Runs one executable, without a shell, to its end or to the limit. */
+/** Runs one executable, without a shell, until it exits or times out. */
 final class HookProcess {
     private static final long POLL_MILLIS = 10;
 
-    /** The limit of a hook's output. It is more than a hook needs, and keeps a runaway hook from filling the disk. */
+    /** The maximum size of a hook's output. It is generous, but keeps a runaway hook from filling the disk. */
     private static final long MAX_OUTPUT_BYTES = 10L << 20;
 
     private static final int TAIL_BYTES = 2_000;
     private static final int TAIL_LINES = 10;
 
-    /** The variables of this process's environment that a hook may need. Variables from a service manager are no business of hooks. */
+    /** The environment variables that a hook inherits. Those from a service manager must not leak into hooks. */
     private static final List<String> INHERITED_VARIABLES = List.of("PATH", "HOME", "LANG", "TZ");
 
     /**
-     * How a hook's process ended.
+     * The result of a hook's process.
      *
-     * @param exitCode the exit code; -1 if the process was killed or couldn't be run
-     * @param problem why the process didn't end well; empty if it did
+     * @param exitCode the exit code; -1 if the process was killed or could not be started
+     * @param problem why the process failed; empty if it succeeded
      * @param output the last lines that the process wrote
      */
     record Result(int exitCode, String problem, long durationMillis, String output) {}
@@ -42,7 +42,7 @@ final class HookProcess {
         String problem;
         String outputTail = "";
         try {
-            // Into a file: nobody has to read along, and a child that outlives the hook holds nothing up.
+            // Redirect to a file: it needs no reader thread, and a child that outlives the hook blocks nothing.
             output = Files.createTempFile("ha-arbiter-hook", ".out");
             ProcessBuilder builder = new ProcessBuilder(program.toString())
                     .redirectInput(
@@ -71,7 +71,7 @@ final class HookProcess {
         return new Result(exitCode, problem, millisSince(startNanos), outputTail);
     }
 
-    /** Waits for the process. The result says why it has to be killed, and is empty if it ended by itself. */
+    /** Waits for the process. Returns why it must be killed; empty if it exited. */
     private static String await(Process process, Path output, long startNanos, int timeoutMillis)
             throws InterruptedException, IOException {
         while (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {

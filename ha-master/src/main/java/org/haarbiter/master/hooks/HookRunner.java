@@ -17,26 +17,26 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the hooks that the state says are due, while this master leads, on threads of its own. Several hooks run at once, but
- * those of one group run one after the other. Waiting hooks are kept in the state, not here, so nothing grows. A hook whose end
- * didn't reach the log is run again by the next leader: each hook is run at least once.
+ * Runs due hooks on the leader, on its own threads. Hooks run concurrently across groups and sequentially within a
+ * group. Pending hooks are kept in the replicated state, so there is no queue here that could grow. If a hook's
+ * completion is not committed, the next leader runs it again: each hook runs at least once.
  */
 public final class HookRunner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HookRunner.class);
     private static final int MAX_CONCURRENT = 8;
     private static final int MAX_QUOTED_CHARS = 300;
 
-    /** A listener that is told how a hook ended. Called on any thread. */
+    /** Receives hook results. Called on any thread. */
     public interface Listener {
         /**
-         * The hook before a switch has ended.
+         * Called when the hook before a switch has finished.
          *
-         * @param startIndex the index of the log entry with which the switch, or its preparation, began
-         * @param veto why a planned switch must not go on; empty if it may go on
+         * @param startIndex the index of the log entry that began the switch or its preparation
+         * @param veto why a switchover must not proceed; empty if it may
          */
         void onBeforeHookFinished(String group, long startIndex, String veto);
 
-        /** Commits the entry, which is made from the wall clock's time. */
+        /** Commits the entry, which is created from the wall-clock time. */
         void commit(LongFunction<LogEntry> entry);
     }
 
@@ -49,27 +49,27 @@ public final class HookRunner implements AutoCloseable {
     });
     private final TreeSet<String> busyGroups = new TreeSet<>();
 
-    /** The hooks that this leader has begun, each as the index of the entry that made it due. */
+    /** The hooks that this leader has started, by the index of the entry that made each due. */
     private final TreeSet<Long> startedIndexes = new TreeSet<>();
 
     private boolean isLeader;
     private boolean hookFinished;
     private @Nullable List<AuditEvent> lastSeenEvents;
 
-    /** Runs no hook before this master leads. */
+    /** Creates a runner that is idle until this master becomes leader. */
     public HookRunner(HookSettings settings, Listener listener) {
         this.settings = settings;
         this.listener = listener;
     }
 
-    /** This master leads from here on, or no longer. */
+    /** Records a gain or loss of leadership. */
     public synchronized void setLeader(boolean leader) {
         isLeader = leader;
         startedIndexes.clear();
         lastSeenEvents = null;
     }
 
-    /** Starts the hooks that are due, as far as there is room. Returns at once; cheap if nothing has changed. */
+    /** Starts due hooks, up to the concurrency limit. Does not block; cheap if nothing has changed. */
     public synchronized void startDueHooks(ClusterState state) {
         if (!isLeader || (lastSeenEvents == state.recentEvents() && !hookFinished)) {
             return;
@@ -101,7 +101,7 @@ public final class HookRunner implements AutoCloseable {
                 reportResult(call, program, HookProcess.run(program, call.environment(), settings.timeoutMillis()));
             }
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt(); // this master stops; the next leader runs it again
+            Thread.currentThread().interrupt(); // this master is stopping; the next leader reruns the hook
         } finally {
             synchronized (this) {
                 busyGroups.remove(call.group().name());

@@ -49,74 +49,76 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs an {@link Arbiter} over a {@link ReplicatedLog}. One thread owns the arbiter; everything else hands it events
- * through a bounded inbox. The log's own thread only applies entries to the state, which is immutable.
+ * Runs an {@link Arbiter} over a {@link ReplicatedLog}. One thread owns the arbiter; other threads pass it events
+ * through a bounded inbox. The log's thread only applies entries to the state, which is immutable.
  *
- * <p>Who may be answered, and when, is {@link HeartbeatResponder}'s decision: this class sends what that says, and asks the quorum when it says
- * so.
+ * <p>{@link HeartbeatResponder} decides which heartbeats get a response, and when. This class sends those responses,
+ * and confirms leadership with the quorum when the responder requests it.
  */
 public final class MasterLoop implements LogListener, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterLoop.class);
     private static final int MAX_DEFERRED_COMMANDS = 100;
     private static final int INBOX_CAPACITY = 65_536;
 
-    /** While the inbox never runs empty, leases are still renewed after every so many events. */
+    /** Under sustained load, leases are still renewed after this many events. */
     private static final int MAX_EVENTS_PER_BATCH = 2_000;
 
-    /** Sends an answer to the agent from which a heartbeat came; must not block. */
+    /** Sends a response to the agent that sent a heartbeat; must not block. */
     @FunctionalInterface
     public interface ReplyPath {
-        /** Sends the answer, or drops it: the next answer says it all again. */
+        /** Sends the response, or drops it: the next response supersedes it. */
         void send(HeartbeatResponse response);
 
-        /** The heartbeat was looked at, or dropped. */
+        /** Called when the heartbeat has been processed or dropped. */
         default void onConsumed() {}
     }
 
-    /** The other masters, by the names that the settings give them. Called on the loop's thread, must not block. */
+    /** The other masters, by their configured names. Called on the loop's thread; must not block. */
     public interface PeerMasters {
-        /** Asks a master which of these members it hears; fails if that master can't be reached. */
+        /** Queries a master for which of these members it can reach; fails if that master is unreachable. */
         CompletableFuture<PeerLivenessReport> queryLiveness(String master, SortedSet<MemberName> unreachable);
 
-        /** Hands the lead to another master. If that fails, this master goes on leading, and logs the failure. */
+        /** Transfers leadership to another master. On failure, this master logs it and remains the leader. */
         void transferLeadership(String master);
     }
 
     /** The listener through which the loop informs the rest of the master. Called on the loop's thread; must not block. */
     public interface Observer {
-        /** The state has changed: the log has advanced, or a restart reads it again. */
+        /** Called when the state has changed, by a new entry or by log replay after a restart. */
         void onApplied(ClusterState before, ClusterState after);
 
-        /** This master leads from here on, or no longer; the state is the newest that it was told of. */
+        /** Called when this master gains or loses leadership, with the latest applied state. */
         void onLeadershipChanged(boolean isLeader, long term, ClusterState state);
 
         /** Called at each tick of the loop; the observer may read the arbiter. */
         void onTick(Arbiter arbiter, long nowNanos);
 
-        /** Questions of observers have held the loop for this long, in ns. No decision has waited longer for them. */
+        /**
+         * Reports how long a slice of low-priority reads occupied the loop, in ns. No decision was delayed for longer.
+         */
         default void onReadsServed(long nanos) {}
 
-        /** A heartbeat wasn't believed. */
+        /** Called when a heartbeat is rejected. */
         void onHeartbeatRejected(Heartbeat heartbeat, Problem problem);
 
-        /** The node can't go on; the process must stop. */
+        /** Called when the node cannot continue; the process must stop. */
         void onFatalError(String message, Throwable cause);
     }
 
     /**
      * The loop's intervals.
      *
-     * @param tickMillis how often every group is looked at, whether or not something was heard
-     * @param confirmGapMillis the least time between two confirmations of leadership while a member in a switch waits
-     * @param steadyGapMillis the least time between them while no such member waits: a lease is long, and fewer rounds spare every
-     *     master's processor
+     * @param tickMillis the interval at which every group is evaluated, even without heartbeats
+     * @param confirmGapMillis the minimum time between leadership confirmations while a member in a switch is waiting
+     * @param steadyGapMillis the minimum time between them otherwise; leases are long, and fewer rounds save CPU time
+     *     on every master
      */
     public record Intervals(int tickMillis, int confirmGapMillis, int steadyGapMillis) {}
 
     /** A command's outcome, with the index of its entry in the log; 0 where there is none. */
     public record CommandResult(CommandOutcome outcome, long index) {}
 
-    /** A command that came while a decision on its group was being committed. */
+    /** A command that arrived while a decision on its group was being committed. */
     private record DeferredCommand(AdminCommand command, CompletableFuture<CommandResult> future) {}
 
     private final Arbiter arbiter;
@@ -134,14 +136,17 @@ public final class MasterLoop implements LogListener, AutoCloseable {
 
     private final List<DeferredCommand> deferred = new ArrayList<>();
 
-    /** Groups that are to be looked at again before the next tick. */
+    /** Groups to re-evaluate before the next tick, with their due times. */
     private final TreeMap<String, Long> nextEvaluations = new TreeMap<>();
 
     private @Nullable ReplicatedLog log;
     private @Nullable PeerMasters peerMasters;
     private long nextTickNanos;
 
-    /** Entries were applied while groups wait for a turn. All groups are looked at once for all these entries, not once for each. */
+    /**
+     * Set when applied entries may have freed a slot for a queued switch. All groups are then evaluated once per batch,
+     * not per entry.
+     */
     private boolean slotMayBeFree;
 
     private volatile long appliedIndex;
@@ -190,8 +195,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Hands a heartbeat to the loop, which takes it at the next {@link #wake} or tick. Any thread. If the loop can't keep up, the heartbeat is dropped and counted: the next heartbeat
-     * says it all again.
+     * Queues a heartbeat, which the loop processes at the next {@link #wake} or tick. Thread-safe. If the loop is
+     * overloaded, the heartbeat is dropped and counted; the next one supersedes it.
      */
     public void submitHeartbeat(Heartbeat heartbeat, long arrivedNanos, ReplyPath replyPath) {
         if (!inbox.offer(() -> processHeartbeat(heartbeat, arrivedNanos, replyPath))) {
@@ -200,7 +205,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    /** Makes the loop take the heartbeats that wait. Any thread. One call for many heartbeats spares both threads much time. */
+    /** Wakes the loop to process queued heartbeats. Thread-safe. One call per batch saves much time on both threads. */
     public void wake() {
         LockSupport.unpark(thread);
     }
@@ -212,23 +217,23 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * What the loop has done since its start.
+     * The loop's counters since it started.
      *
-     * @param heartbeats how many it has taken
-     * @param droppedHeartbeats how many were dropped because it couldn't keep up
-     * @param logBytes the length of all entries that were applied
+     * @param heartbeats the number of heartbeats processed
+     * @param droppedHeartbeats the number dropped because of overload
+     * @param logBytes the total size of all applied entries
      */
     public record Counters(long heartbeats, long droppedHeartbeats, long logBytes) {}
 
-    /** The counts as they are now. On the loop's thread. */
+    /** Returns the current counters. Called on the loop's thread. */
     public Counters counters() {
         return new Counters(heartbeats, droppedHeartbeats.sum(), logBytes.sum());
     }
 
     /**
-     * Every authoritative server shows the names of this epoch. Any thread.
+     * Reports that every authoritative server serves the DNS records of this epoch. Thread-safe.
      *
-     * @param removedNames names that must not exist, and don't
+     * @param removedNames the names whose removal is verified
      */
     public void onDnsVerified(String group, long epoch, SortedSet<String> removedNames) {
         enqueue(() -> {
@@ -238,14 +243,14 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Asks the arbiter a question that the masters need for their work. It is answered on the arbiter's thread, before anything is
-     * decided.
+     * Runs an internal query on the arbiter's thread. It has the priority of an event, so it runs before the next round
+     * of decisions.
      */
     public <T> CompletableFuture<T> query(Function<Arbiter, T> read) {
         return query(read, this::offer);
     }
 
-    /** Asks the arbiter a question for a mere observer. Such questions hold back no decision. */
+    /** Runs a client's read on the arbiter's thread, at a lower priority than decisions. */
     public <T> CompletableFuture<T> queryLowPriority(Function<Arbiter, T> read) {
         return query(read, task -> reads.offer(task, this::offer));
     }
@@ -266,9 +271,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Judges a person's command and, where it is accepted, commits it.
+     * Validates an operator's command and commits it if it is accepted.
      *
-     * @return the outcome once it is committed, or the refusal; fails with {@link NotLeaderException} on a follower
+     * @return the outcome once it is committed, or the rejection; fails with {@link NotLeaderException} on a follower
      */
     public CompletableFuture<CommandResult> submitCommand(AdminCommand command) {
         return runAsLeader((currentLog, future) -> {
@@ -293,8 +298,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Judges the commands that waited for the group's decision, until another decision is under way. Refuses all held commands if this
-     * master doesn't lead.
+     * Executes the group's deferred commands until another decision is pending. Rejects all deferred commands if this
+     * master is not the leader.
      */
     private void executeDeferred(String group) {
         for (DeferredCommand next : List.copyOf(deferred)) {
@@ -312,9 +317,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Commits an entry about something that was done outside the arbiter's rules, for the switch log. Any thread.
+     * Commits an audit entry for an action taken outside the arbiter's rules. Thread-safe.
      *
-     * @param entry makes the entry from the wall clock, in ms
+     * @param entry creates the entry from the wall-clock time, in ms
      * @return the entry's index; fails with {@link NotLeaderException} on a follower
      */
     public CompletableFuture<Long> commit(LongFunction<LogEntry> entry) {
@@ -322,7 +327,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 proposeAndComplete(future, currentLog, entry.apply(wallClock.getAsLong()), index -> index));
     }
 
-    /** Runs the work on the loop's thread. The future fails if this master doesn't lead, or is overloaded. */
+    /** Runs the work on the loop's thread. The future fails if this master is not the leader or is overloaded. */
     private <T> CompletableFuture<T> runAsLeader(BiConsumer<ReplicatedLog, CompletableFuture<T>> work) {
         CompletableFuture<T> future = new CompletableFuture<>();
         boolean accepted = offer(() -> {
@@ -360,7 +365,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         return appliedState;
     }
 
-    /** The index of the newest entry that this node has applied, itself or by a snapshot; 0 before the first. Any thread. */
+    /** The index of the last applied entry, including those in a snapshot; 0 before the first. Thread-safe. */
     public long appliedIndex() {
         return appliedIndex;
     }
@@ -470,8 +475,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     /**
-     * Proposes changes of the serving members, of a pause and of the endpoints' health. No writes wait for these, so once a tick is
-     * soon enough.
+     * Proposes changes to the serving members, pause expiry and endpoint health. No writes wait for these, so once per
+     * tick is enough.
      */
     private void decideFleetChanges() {
         LogEntry serving = arbiter.decideServing(ticker.nanos(), wallClock.getAsLong());
@@ -488,7 +493,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
     }
 
-    /** Asks the other masters about the members that this master doesn't hear. Hands the lead to a master that hears more. */
+    /**
+     * Queries the other masters about unreachable members. Transfers leadership to a master that can reach more of
+     * them.
+     */
     private void queryPeers(long now) {
         PeerMasters peers = peerMasters;
         SortedSet<MemberName> unreachable = arbiter.liveness().membersToQuery(now);
@@ -497,7 +505,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
         for (String master : masters.others()) {
             if (!pendingQueries.add(master)) {
-                continue; // it hasn't answered yet
+                continue; // the previous request is still pending
             }
             peers.queryLiveness(master, unreachable)
                     .whenComplete((livenessReport, failure) -> enqueue(() -> {
@@ -655,17 +663,17 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         return after.recentEvents().subList(first, after.recentEvents().size());
     }
 
-    /** The group, where this node knows it. Any thread. */
+    /** Returns the group from the applied state; null if it is unknown. Thread-safe. */
     public @Nullable Group group(String name) {
         return appliedState.group(name);
     }
 
-    /** The heartbeats last heard from the group's members, for tests that wait for them. */
+    /** The last reports from the group's members, for tests that wait for them. */
     public CompletableFuture<TreeMap<String, ReceivedReport>> reportsOf(String group) {
         return query(a -> new TreeMap<>(a.reportsOf(group)));
     }
 
-    /** Ends the thread. */
+    /** Stops the thread. */
     @Override
     public void close() {
         closed = true;

@@ -8,14 +8,14 @@ import java.util.function.Predicate;
 import org.haarbiter.common.time.Ticker;
 
 /**
- * The queue of questions from people and programs that observe the arbiter. However many there are, a decision waits for one
- * answer at most, and all answers together take half of the thread's time. Any thread may enter a question; all else runs on the
- * loop's thread.
+ * Queues low-priority reads from API clients. Regardless of their number, a decision waits for at most one read, and
+ * reads use at most half of the thread's time. Any thread may enqueue a read; everything else runs on the loop's
+ * thread.
  */
 final class ReadQueue {
     private static final int CAPACITY = 1_000;
 
-    /** How long short answers may be made one after the other. */
+    /** The time budget for consecutive short reads. */
     private static final long TIME_SLICE_NANOS = 1_000_000;
 
     private final Semaphore permits = new Semaphore(CAPACITY);
@@ -24,7 +24,7 @@ final class ReadQueue {
     private final LongConsumer onSliceFinished;
     private long nextNanos;
 
-    /** Holds no question yet. {@code onSliceFinished} is told how long each turn of answers has held the thread, in ns. */
+    /** Creates an empty queue. {@code onSliceFinished} receives the duration of each slice of reads, in ns. */
     ReadQueue(Ticker ticker, LongConsumer onSliceFinished) {
         this.onSliceFinished = onSliceFinished;
         this.ticker = ticker;
@@ -32,9 +32,9 @@ final class ReadQueue {
     }
 
     /**
-     * Enters a question; false if too many questions wait.
+     * Enqueues a read; false if the queue is full.
      *
-     * @param inbox the loop's inbox. The answer reflects everything that was put there before, such as the asker's own command
+     * @param inbox the loop's inbox. The read observes every earlier event in it, such as the client's own command
      */
     boolean offer(Runnable read, Predicate<Runnable> inbox) {
         if (!permits.tryAcquire()) {
@@ -47,12 +47,12 @@ final class ReadQueue {
         return false;
     }
 
-    /** The time at which the next question may be answered; {@code defaultNanos} if no question waits. */
+    /** The earliest time for the next read; {@code defaultNanos} if the queue is empty. */
     long nextNanos(long defaultNanos) {
         return queue.isEmpty() ? defaultNanos : nextNanos;
     }
 
-    /** Answers one question, and more while the loop has nothing else to do. */
+    /** Runs one read, and more while the loop is idle. */
     void runSlice(BooleanSupplier idle) {
         long startNanos = ticker.nanos();
         Runnable read = startNanos < nextNanos ? null : queue.poll();

@@ -26,8 +26,8 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plays switches of an imaginary group through an arbiter of its own, so that the first real one doesn't pay for loading
- * and compiling the code on its way: that was seen to take hundreds of milliseconds. Touches nothing outside itself.
+ * Runs switches of a fake group through a private arbiter, so that the first real switch does not pay for class loading
+ * and JIT compilation, which was measured at hundreds of milliseconds. Has no side effects.
  */
 public final class Warmup {
     private static final String GROUP = "rehearsal";
@@ -41,21 +41,21 @@ public final class Warmup {
     private long index;
     private long sequence;
 
-    /** By member, the sequence number of its last heartbeat, which was answered before its agent probed the server again. */
+    /** By member, the sequence number of its last heartbeat, whose response preceded the agent's next probe. */
     private final TreeMap<String, Long> lastSequences = new TreeMap<>();
 
     private long transactions = 100;
 
-    /** Prepares a rehearsal with the limits that the real arbiter has. */
+    /** Creates a warm-up with the real arbiter's timeouts. */
     public Warmup(Timeouts timeouts, StateCodec codec) {
         this.timeouts = timeouts;
         this.codec = codec;
     }
 
     /**
-     * Plays so many switches, failovers and planned ones in turn; 100 take about a second.
+     * Runs the given number of switches, alternating failovers and switchovers; 100 take about a second.
      *
-     * @return how many were completed; fewer than asked for means that the rules don't do what they should
+     * @return the number completed; fewer than requested indicates a bug in the rules
      */
     public int run(int rounds) {
         int completed = 0;
@@ -101,7 +101,7 @@ public final class Warmup {
         completePromotion(arbiter);
     }
 
-    /** The replica c goes ahead to the candidate b, and the primary a is drained. */
+    /** Repoints replica c to candidate b, then drains primary a. */
     private void switchOver(Arbiter arbiter) {
         AdminCommand command = new AdminCommand.Switchover(GROUP, "b", 0, 0, "rehearsal", "rehearsal");
         commit(arbiter, arbiter.submitCommand(command, nowNanos, 0).entry());
@@ -128,8 +128,8 @@ public final class Warmup {
     }
 
     /**
-     * The time that passes between decisions at rest. It must be short: an arbiter that is asked too rarely assumes that it was
-     * suspended.
+     * The simulated time between idle decisions. It must be short: an arbiter that is called too rarely assumes that it
+     * was suspended.
      */
     private long idleStepNanos() {
         return timeouts.heartbeatTimeoutMillis() * 1_000_000L / 4;
@@ -156,7 +156,7 @@ public final class Warmup {
             throw new UncheckedIOException("what this master writes it can't read", e);
         }
         arbiter.onApplied(state, nowNanos);
-        // Hooks aren't run: where a switch has begun, its one has ended at once.
+        // No hooks are run: the hook of a started switch is reported as finished immediately.
         arbiter.onHookFinished(GROUP, index, "");
         arbiter.onProposalEnded(GROUP);
         for (String member : List.of("a", "b", "c")) {

@@ -1,4 +1,4 @@
-/** The decision loop: one thread that hears, decides, proposes and answers. */
+/** The decision loop: one thread that processes heartbeats, decides, proposes entries and responds. */
 @NullMarked
 package org.haarbiter.master.loop;
 

@@ -5,11 +5,12 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.protocol.GenerationResponse;
 
 /**
- * Keeps masters of different generations apart. Every restore or recovery starts a new generation with a higher number; an arbiter cluster
- * is founded in generation 0. The logs of two generations have no common history, which Raft cannot detect: it would mix them.
+ * Keeps masters of different generations apart. Every restore or recovery starts a new generation with a higher number;
+ * a new arbiter cluster starts in generation 0. The logs of two generations have no common history. Raft cannot detect
+ * that and would mix them.
  *
- * <p>A master accepts Raft requests only from its own generation. While its log is empty, it joins the generation of the first leader that
- * sends it entries. A master with a log that finds a later generation is superseded. Thread-safe.
+ * <p>A master accepts Raft requests only from its own generation. While its log is empty, it joins the generation of
+ * the first leader that sends it entries. A master with a log that finds a later generation is superseded. Thread-safe.
  */
 final class GenerationGuard {
 
@@ -47,7 +48,7 @@ final class GenerationGuard {
         });
     }
 
-    /** Sets the generation of the data directory. To be called before any connection exists. */
+    /** Sets the generation of the data directory. Must be called before any connection exists. */
     void setGeneration(long storedGeneration) {
         generation = storedGeneration;
     }

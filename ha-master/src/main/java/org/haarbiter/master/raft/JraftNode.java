@@ -59,14 +59,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A member of the Raft group, on sofa-jraft. Made, then started: the listener may be called before {@link #start}
- * returns, and by then its owner holds this object. The futures complete on threads of the log: what hangs on them must
- * not block.
+ * A member of the Raft group, based on sofa-jraft. Construction and start are separate, because the listener may be
+ * called before {@link #start} returns and its owner needs this object by then. Futures complete on the log's threads,
+ * so their callbacks must not block.
  */
 public final class JraftNode implements ReplicatedLog {
     private static final Logger LOG = LoggerFactory.getLogger(JraftNode.class);
 
-    /** The largest entry. A frame holds several, and a decision has a few kilobytes. */
+    /** The maximum entry size. A frame holds several entries, and a decision takes a few kilobytes. */
     public static final int MAX_ENTRY_BYTES = 1 << 20;
 
     private static final int THREADS = 3;
@@ -80,8 +80,8 @@ public final class JraftNode implements ReplicatedLog {
     private static final int HEARTBEATS_PER_TIMEOUT = 6;
 
     /**
-     * The divisor of the first election timeout. A node that has never heard of a leader needn't wait out a leader's silence, so it
-     * stands for election sooner. The other nodes refuse it if they do have a leader.
+     * The divisor of the first election timeout. A node that has never seen a leader need not wait for one to time out,
+     * so it starts an election sooner. The other nodes reject it if they have a leader.
      */
     private static final int FIRST_ELECTION_DIVISOR = 3;
 
@@ -121,7 +121,7 @@ public final class JraftNode implements ReplicatedLog {
         return RaftDataDirectory.isInitialized(dataDirectory);
     }
 
-    /** Touches nothing yet. */
+    /** Creates the node without opening files or sockets. */
     public JraftNode(RaftSettings settings, LogListener listener) {
         this.settings = settings;
         this.listener = listener;
@@ -137,9 +137,9 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * Opens the log, loads the newest snapshot and joins the traffic. Blocks while the snapshot is read.
+     * Opens the log, loads the latest snapshot and connects to the other masters. Blocks while the snapshot is read.
      *
-     * @throws RaftStartException with a sentence for the operator; nothing is left running
+     * @throws RaftStartException with a message for the operator; nothing is left running
      */
     public void start() throws RaftStartException {
         try {
@@ -149,7 +149,7 @@ public final class JraftNode implements ReplicatedLog {
             dataDir.loadNativeLibrary();
             LogStorageTuning.apply();
             WalRecovery.run(dataDir.log());
-            // Before anybody is let in: a peer that calls at once would find nobody for its request.
+            // Register before binding, or an early request from a peer would find no processor.
             RaftRpcServerFactory.addRaftRequestProcessors(transport.server(), requestExecutor, null);
             transport.server().filterVotes(emptyLogGuard::allowsVote);
             transport
@@ -212,13 +212,13 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * Checks that the disk still takes data. The log's files are allocated ahead, and little is decided on a quiet day. So a full disk
-     * would otherwise first be met in the middle of a switch, perhaps on every master at once.
+     * Checks that the disk still accepts writes. The log's files are preallocated, and few entries are written on a
+     * quiet day. So a full disk would otherwise first be noticed during a switch, possibly on every master at once.
      */
     private void checkDisk() {
         RaftDataDirectory dataDir = directory;
         String diskError = dataDir == null || closed.get() ? null : dataDir.checkDisk();
-        // Asked twice, since the directory is given up while the node closes.
+        // Check again, because the directory is released while the node closes.
         if (diskError != null && !closed.get()) {
             reportFatalError(diskError, new IOException(diskError));
         }
@@ -243,7 +243,10 @@ public final class JraftNode implements ReplicatedLog {
         raftNode.resetElectionTimeoutMs(settings.electionTimeoutMillis() / FIRST_ELECTION_DIVISOR);
     }
 
-    /** Adapts the election timeout to the load. On a crowded machine the leader's messages are late, so its silence must last longer. */
+    /**
+     * Adapts the election timeout to the load. On an overloaded host the leader's messages arrive late, so the timeout
+     * must be longer.
+     */
     private void adaptTimeout() {
         NodeImpl raftNode = node;
         if (raftNode == null || closed.get() || !leaderKnown.get()) {
@@ -253,16 +256,17 @@ public final class JraftNode implements ReplicatedLog {
         int timeoutMillis = transport.server().leaderContact().timeoutMillis(baseMillis, System.nanoTime());
         if (timeoutMillis != raftNode.getOptions().getElectionTimeoutMs()) {
             LOG.info("a silence of the leader must last {} ms before this master stands for election", timeoutMillis);
-            // As often as before, should it lead: the others may be less patient.
+            // Keep the heartbeat interval unchanged in case this node becomes leader: the others may have shorter
+            // timeouts.
             raftNode.getRaftOptions().setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT * timeoutMillis / baseMillis);
             raftNode.resetElectionTimeoutMs(timeoutMillis);
         }
     }
 
-    /** Restores the election timeout of the settings, once a leader is known. */
+    /** Restores the configured election timeout once a leader is known. */
     private void restoreElectionTimeout() {
         if (!closed.get() && leaderKnown.compareAndSet(false, true)) {
-            // Not on the thread that applies the log: the node may hold its lock while it waits for that one.
+            // Not on the apply thread: the node may hold its lock while it waits for that thread.
             timers.execute(() -> {
                 NodeImpl raftNode = node;
                 if (raftNode != null && !closed.get()) {
@@ -276,11 +280,10 @@ public final class JraftNode implements ReplicatedLog {
         int electionMillis = settings.electionTimeoutMillis();
         RaftOptions raft = new RaftOptions();
         raft.setSync(true);
-        raft.setSyncMeta(true); // a vote that a power cut forgets makes two leaders in one term
+        raft.setSyncMeta(true); // a vote lost in a power failure allows two leaders in one term
         raft.setEnableLogEntryChecksum(true);
         raft.setReadOnlyOptions(ReadOnlyOption.ReadOnlySafe);
-        // A sixth of the timeout: with the usual tenth, three masters at rest mostly tell each other that they are
-        // there.
+        // A sixth of the timeout: with the default tenth, heartbeats are most of the work of three idle masters.
         raft.setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT);
         raft.setMaxElectionDelayMs(settings.maxElectionDelayMillis());
         raft.setDisruptorBufferSize(MAX_QUEUED_TASKS);
@@ -298,7 +301,7 @@ public final class JraftNode implements ReplicatedLog {
         options.setElectionTimeoutMs(electionMillis);
         options.setSnapshotIntervalSecs(settings.snapshotIntervalSeconds());
         options.setRpcConnectTimeoutMs(settings.connectTimeoutMillis());
-        options.setRpcDefaultTimeout(2 * electionMillis); // a lost batch of entries is sent again after this
+        options.setRpcDefaultTimeout(2 * electionMillis); // a lost batch of entries is resent after this timeout
         options.setRpcInstallSnapshotTimeout(60_000);
         options.setDisableCli(true);
         options.setRpcProcessorThreadPoolSize(2 * THREADS);
@@ -323,7 +326,7 @@ public final class JraftNode implements ReplicatedLog {
         try {
             raftNode.apply(task);
         } catch (IllegalStateException e) {
-            // Shutting down; the library has told the proposal as well.
+            // Shutting down; the library has notified the proposal as well.
             proposal.result().completeExceptionally(new NotLeaderException("this node is stopping: " + e, leader));
         }
         return proposal.result();
@@ -332,9 +335,9 @@ public final class JraftNode implements ReplicatedLog {
     /**
      * {@inheritDoc}
      *
-     * <p>Fails after twice the election timeout at the latest. The term is compared on both sides of the quorum's answer.
-     * The second comparison suffices against a lost and regained leadership: the answer comes only after this node has
-     * applied what the quorum had committed, and in that order it has also heard of the loss.
+     * <p>Fails after at most twice the election timeout. The term is compared before and after the quorum's response.
+     * The second comparison detects lost and regained leadership: the response arrives only after this node has applied
+     * what the quorum had committed, and by then it has also processed the loss.
      */
     @Override
     public CompletableFuture<Void> confirmLeadership(long expectedTerm) {
@@ -396,7 +399,7 @@ public final class JraftNode implements ReplicatedLog {
         return leader;
     }
 
-    /** {@inheritDoc} The list is as this node knows it. Not to be called by the listener. */
+    /** {@inheritDoc} The list is this node's local view. The listener must not call this. */
     @Override
     public List<HostPort> members() {
         NodeImpl raftNode = node;
@@ -407,7 +410,7 @@ public final class JraftNode implements ReplicatedLog {
         return configuration == null ? settings.initialMembers() : toHostPorts(configuration.listPeers());
     }
 
-    /** The limits of this node's port, with its refusals, for metrics. */
+    /** The Raft listener's connection limits and rejection counts, for metrics. */
     public ConnectionLimits limits() {
         return transport.server().limits();
     }
@@ -424,14 +427,14 @@ public final class JraftNode implements ReplicatedLog {
                 .toList();
     }
 
-    /** {@inheritDoc} The new member must answer within four election timeouts. */
+    /** {@inheritDoc} The new member must respond within four election timeouts. */
     @Override
     public CompletableFuture<Void> addMember(HostPort member) {
         NodeImpl raftNode = node;
         if (raftNode == null || leadingTerm < 0) {
             return CompletableFuture.failedFuture(new NotLeaderException("members are changed on the leader", leader));
         }
-        // The library gives a new member up at once when there is no connection to it yet.
+        // The library fails immediately if there is no connection to the new member yet.
         return transport
                 .link(member)
                 .whenReady()
@@ -501,7 +504,7 @@ public final class JraftNode implements ReplicatedLog {
         return future;
     }
 
-    /** {@inheritDoc} Fails after three election timeouts at the latest; this node may then lead again. */
+    /** {@inheritDoc} Fails after at most three election timeouts; this node may then be the leader again. */
     @Override
     public CompletableFuture<Void> transferLeadership(HostPort member) {
         NodeImpl raftNode = node;
@@ -526,8 +529,8 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * Sets the function that tells other masters which members this master hears. To be called before {@link #start}; the function must
-     * not block.
+     * Sets the handler for other masters' liveness requests. Must be called before {@link #start}; the handler must not
+     * block.
      */
     public void setLivenessHandler(Function<LivenessRequest, CompletableFuture<LivenessResponse>> handler) {
         transport
@@ -536,24 +539,27 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
-     * Asks another master which members it hears. Any thread.
+     * Queries another master for which members it can reach. Thread-safe.
      *
-     * @param timeout the longest wait for the answer
-     * @return the answer; fails if the master isn't connected, or doesn't answer in time
+     * @param timeout the response timeout
+     * @return the response; fails if the master is not connected or times out
      */
     public CompletableFuture<LivenessResponse> requestLiveness(
             HostPort member, LivenessRequest request, Duration timeout) {
         return call(member, request, LivenessResponse.class, timeout);
     }
 
-    /** Answers leaders that ask what this master finds of the endpoints. To be called before {@link #start}; must not block. */
+    /**
+     * Sets the handler for the leader's requests for endpoint check results. Must be called before {@link #start}; the
+     * handler must not block.
+     */
     public void setEndpointsHandler(Function<EndpointsRequest, CompletableFuture<EndpointsResponse>> handler) {
         transport
                 .server()
                 .registerProcessor(new PeerRequestProcessor<>(EndpointsRequest.class, handler, requestExecutor));
     }
 
-    /** Asks another master what it finds of the endpoints; as {@link #requestLiveness}. */
+    /** Queries another master for its endpoint check results. Fails as {@link #requestLiveness} does. */
     public CompletableFuture<EndpointsResponse> requestEndpoints(HostPort member, Duration timeout) {
         return call(member, EndpointsRequest.getDefaultInstance(), EndpointsResponse.class, timeout);
     }
@@ -606,7 +612,7 @@ public final class JraftNode implements ReplicatedLog {
         return transport;
     }
 
-    /** {@inheritDoc} Takes some 0.1 s; gives up waiting after 5 s. */
+    /** {@inheritDoc} Takes about 0.1 s; stops waiting after 5 s. */
     @Override
     public void close() {
         if (!closed.compareAndSet(false, true)) {
@@ -616,7 +622,7 @@ public final class JraftNode implements ReplicatedLog {
         diskMonitor.close();
         NodeImpl raftNode = node;
         if (raftNode != null) {
-            // The library can wait for ever in here; on a thread of its own it holds nobody else.
+            // The library can block forever here, so use a separate thread.
             Thread stopThread = new Thread(() -> stop(raftNode), "raft-stop");
             stopThread.setDaemon(true);
             stopThread.start();
@@ -681,7 +687,7 @@ public final class JraftNode implements ReplicatedLog {
             if (closed.get() || !superseded.compareAndSet(false, true)) {
                 return;
             }
-            // At once, so that the old masters cannot elect a leader while this process stops.
+            // Isolate immediately, so that the old masters cannot elect a leader while this process stops.
             transport.isolate();
             String message = "raft log: this master is superseded: its log is of generation " + generations.generation()
                     + ", but master " + peer + " was restored or recovered later, in generation " + generation

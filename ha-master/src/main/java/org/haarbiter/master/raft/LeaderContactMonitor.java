@@ -3,14 +3,14 @@ package org.haarbiter.master.raft;
 import org.haarbiter.common.model.WindowedMax;
 
 /**
- * The gaps between the leader's messages to this node, while there was a leader. On a crowded machine the messages are late. A node
- * that stood for election each time would depose leaders for nothing. Thread-safe.
+ * Tracks the gaps between the leader's messages to this node within a term. On an overloaded host the messages arrive
+ * late, and starting an election each time would depose healthy leaders. Thread-safe.
  */
 final class LeaderContactMonitor {
-    /** A silence must be so many times as long as the longest gap. */
+    /** The timeout must be this multiple of the longest gap. */
     private static final int MARGIN = 2;
 
-    /** The most that the usual timeout is stretched by: a dead leader must be replaced on a crowded machine, too. */
+    /** The maximum factor on the base timeout: a failed leader must be replaced on an overloaded host, too. */
     static final int MAX_FACTOR = 4;
 
     private long term = -1;
@@ -19,7 +19,7 @@ final class LeaderContactMonitor {
 
     /** Records a message from the leader of the given term. */
     synchronized void recordContact(long leaderTerm, long nowNanos) {
-        // The time without a leader, before a new one, tells of no delay.
+        // A gap between terms is time without a leader, not a delay.
         if (leaderTerm == term) {
             gaps.add(nowNanos - lastSeenNanos, nowNanos);
         }
@@ -28,13 +28,14 @@ final class LeaderContactMonitor {
     }
 
     /**
-     * The election timeout, in ms: how long the leader must be silent before this node stands for election.
+     * Returns the election timeout, in ms: how long this node waits for a message from the leader before it starts an
+     * election.
      *
      * @param baseMillis the timeout when no message is late
      */
     synchronized int timeoutMillis(int baseMillis, long nowNanos) {
         long desiredMillis = MARGIN * gaps.max(nowNanos) / 1_000_000;
-        // In steps, since each change begins the waiting anew.
+        // Round to steps, because each change restarts the timer.
         int halfSteps = (int) Math.min(2 * MAX_FACTOR, (2 * desiredMillis + baseMillis - 1) / baseMillis);
         return baseMillis * Math.max(2, halfSteps) / 2;
     }

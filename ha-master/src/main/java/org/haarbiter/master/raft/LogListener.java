@@ -3,9 +3,9 @@ package org.haarbiter.master.raft;
 import java.util.function.Supplier;
 
 /**
- * The listener through which the log informs its owner. All methods but {@link #onFatalError} are called by one thread, in log order; none
- * may block. State lives in memory: a restart loads the newest snapshot and applies every later entry again. So applying must have
- * no effect outside the state.
+ * Receives the log's events. All methods but {@link #onFatalError} are called by one thread, in log order; none may
+ * block. State is kept in memory: a restart loads the latest snapshot and replays every later entry. So applying must
+ * have no effect outside the state.
  */
 public interface LogListener {
 
@@ -13,24 +13,27 @@ public interface LogListener {
     void apply(long index, long term, byte[] entry);
 
     /**
-     * The state after the last entry that was applied. Another thread asks the supplier for its bytes, while further entries are applied:
-     * writing out thousands of groups takes a second.
+     * Captures the state after the last applied entry. Another thread calls the supplier while further entries are
+     * applied, because serializing thousands of groups takes a second.
      */
     Supplier<byte[]> saveSnapshot();
 
     /**
      * Replaces the state. An exception stops the node.
      *
-     * @param lastIndex the index of the newest entry that the snapshot stands for
+     * @param lastIndex the index of the last entry that the snapshot includes
      */
     void loadSnapshot(long lastIndex, byte[] snapshot);
 
-    /** This node leads from here on; every earlier entry has been applied. */
+    /** Called when this node becomes leader; every earlier entry has been applied. */
     void onLeaderStart(long term);
 
-    /** This node no longer leads. */
+    /** Called when this node is no longer the leader. */
     void onLeaderStop(long term);
 
-    /** The node can't go on (disk full or read-only, log damaged, an entry that can't be applied): stop the process. */
+    /**
+     * Called when the node cannot continue (full or read-only disk, corrupt log, an entry that cannot be applied); the
+     * process must stop.
+     */
     void onFatalError(String message, Throwable cause);
 }

@@ -20,13 +20,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns the library's calls into calls of {@link LogListener}. Any exception from the listener ends the node: a member that skipped
- * an entry would have a different state for ever.
+ * Adapts the library's state machine callbacks to {@link LogListener}. Any exception from the listener stops the node:
+ * a member that skipped an entry would diverge permanently.
  */
 final class LogStateMachine implements StateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(LogStateMachine.class);
 
-    /** The further events that the node needs. Called by the log's thread; none may block. */
+    /** Additional events for the node. Called by the log's thread; none may block. */
     interface Events {
         void onLeaderStart(long term);
 
@@ -38,10 +38,10 @@ final class LogStateMachine implements StateMachine {
 
         void onMembersChanged(Configuration members);
 
-        /** A snapshot is due. Called again and again until a snapshot is saved. */
+        /** A snapshot is due. Called repeatedly until a snapshot is saved. */
         void onSnapshotDue();
 
-        /** Reports a failure that the node can't go on after. Any thread. */
+        /** Reports a fatal failure. Called on any thread. */
         void onFailure(String message, Throwable cause);
     }
 
@@ -123,7 +123,7 @@ final class LogStateMachine implements StateMachine {
             entriesSinceSnapshot = 0;
             return true;
         } catch (Throwable e) {
-            // An exception that left this method would leave the library waiting for ever.
+            // If an exception escaped this method, the library would wait forever.
             listenerFailure = e;
             LOG.error("the snapshot in {} can't be loaded", reader.getPath(), e);
             return false;

@@ -10,8 +10,8 @@ import org.rocksdb.InfoLogLevel;
 import org.rocksdb.WALRecoveryMode;
 
 /**
- * The log storage, cut down to a log of a few entries a minute: its defaults set aside 145 MB of disk and up to 768 MB of
- * memory for each node.
+ * Tunes the log storage for a few entries a minute. The defaults reserve 145 MB of disk and up to 768 MB of memory per
+ * node.
  */
 final class LogStorageTuning {
     private static final long WRITE_BUFFER_BYTES = 2L << 20;
@@ -27,8 +27,8 @@ final class LogStorageTuning {
                         .setMaxOpenFiles(64)
                         .setMaxBackgroundJobs(2)
                         .setMaxTotalWalSize(WAL_BYTES)
-                        // An entry that was acknowledged lies in the middle of the log: damage there must stop the
-                        // node. Only a last, torn record may be dropped; the default drops all that follows damage.
+                        // Corruption in the middle of the log affects acknowledged entries and must stop the node. Only
+                        // a torn last record may be dropped; the default drops everything after the corruption.
                         .setWalRecoveryMode(WALRecoveryMode.TolerateCorruptedTailRecords)
                         .setInfoLogLevel(InfoLogLevel.WARN_LEVEL)
                         .setMaxLogFileSize(INFO_LOG_BYTES)
@@ -49,7 +49,7 @@ final class LogStorageTuning {
 
     private LogStorageTuning() {}
 
-    /** Sets the options, once a process; the native library must be loaded. */
+    /** Sets the options, once per process; the native library must be loaded. */
     static void apply() {
         // The work is done by the static initialiser.
     }

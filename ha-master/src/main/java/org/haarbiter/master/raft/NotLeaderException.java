@@ -3,7 +3,7 @@ package org.haarbiter.master.raft;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
-/** This node doesn't lead, or not in the term that was expected. */
+/** Thrown when this node is not the leader, or not in the expected term. */
 public final class NotLeaderException extends Exception {
     private static final long serialVersionUID = 1L;
 

@@ -40,17 +40,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The data directory of a stopped master, locked for a restore, a recovery or a reset. Nothing in it is deleted. For one thread.
+ * The data directory of a stopped master, locked for a restore, a recovery or a reset. Nothing in it is deleted. Not
+ * thread-safe.
  *
- * <p>A new generation starts from a snapshot whose log index and term both equal the generation's number. That number comes from the wall
- * clock, because it must exceed indexes and terms that only the lost masters knew: agents ignore a leader of an older term, the audit file
- * skips an older index, and DNS serial numbers are indexes.
+ * <p>A new generation starts from a snapshot whose log index and term both equal the generation's number. That number
+ * comes from the wall clock, because it must exceed indexes and terms that only the lost masters knew: agents ignore a
+ * leader of an older term, the audit file skips an older index, and DNS serial numbers are indexes.
  */
 public final class OfflineLog implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OfflineLog.class);
     private static final Instant CLOCK_ORIGIN = Instant.parse("2026-01-01T00:00:00Z");
 
-    /** Four numbers a second outrun a log, and stay below 2^31, the largest step of a DNS serial number (RFC 1982), for 17 years. */
+    /**
+     * Four numbers a second grow faster than a log, and stay below 2^31, the largest DNS serial increment (RFC 1982),
+     * for 17 years.
+     */
     private static final long MILLIS_PER_NUMBER = 250;
 
     /** The step beyond the highest known number if the clock is behind it. */
@@ -64,10 +68,10 @@ public final class OfflineLog implements AutoCloseable {
 
     /** Receives the contents of a log, in order. */
     public interface Reader {
-        /** Takes the newest snapshot, if there is one, before any entry. */
+        /** Receives the latest snapshot, if there is one, before any entry. */
         void onSnapshot(byte[] state) throws IOException;
 
-        /** Takes an entry that follows the snapshot. */
+        /** Receives an entry that follows the snapshot. */
         void onEntry(long index, byte[] entry) throws IOException;
     }
 
@@ -98,7 +102,7 @@ public final class OfflineLog implements AutoCloseable {
         this.owner = Files.readAttributes(existing, PosixFileAttributes.class);
         this.outermost = created;
         if (!Files.exists(path)) {
-            // With the usual permissions: on a new host, the master's user must pass through them later.
+            // Use default permissions: on a new host, the master's user must be able to traverse the parents later.
             Files.createDirectories(path.resolveSibling(""));
         }
         this.directory = RaftDataDirectory.lock(path);

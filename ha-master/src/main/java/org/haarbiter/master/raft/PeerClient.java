@@ -15,8 +15,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The library's view of the links to the other masters. No call waits for a connection, since the library calls while it holds the
- * node's lock. A peer without power would otherwise stop the votes of the running masters.
+ * Adapts the peer links to the library's RPC client interface. No call waits for a connection, because the library
+ * holds the node's lock during calls. A powered-off peer would otherwise block the votes of the running masters.
  */
 final class PeerClient implements RpcClient {
     private @Nullable ReplicatorGroup replicators;
@@ -36,7 +36,7 @@ final class PeerClient implements RpcClient {
 
     @Override
     public void shutdown() {
-        // The links belong to the transport, which outlives the node for the last answers.
+        // The links belong to the transport, which outlives the node to deliver the last responses.
     }
 
     @Override

@@ -43,10 +43,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connection to one other master. It connects in the background, again and again with a short pause, and finds by
- * pings that a peer lost its power; callers never wait. Its state belongs to one event loop.
+ * The connection to one other master. It connects and reconnects in the background with a short backoff, and uses pings
+ * to detect a powered-off peer. Callers never block. Its state is confined to one event loop.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a write or close that fails ends the channel, which is heard of
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the channel, which is reported
 final class PeerLink {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLink.class);
 
@@ -69,10 +69,13 @@ final class PeerLink {
     private boolean mismatchLogged;
     private int missedPings;
 
-    /** The generation that this master has last stated on the present connection. */
+    /** The generation last sent on the current connection. */
     private long sentGeneration;
 
-    /** True if the peer has answered on the present connection: it accepted the greeting, and with TLS the certificate. */
+    /**
+     * True if the peer has responded on the current connection, so it accepted the greeting and, with TLS, the
+     * certificate.
+     */
     private boolean confirmed;
 
     private @Nullable Channel channel;
@@ -88,7 +91,7 @@ final class PeerLink {
         this.loop = loop;
     }
 
-    /** Begins to connect, and goes on for ever until {@link #close}. */
+    /** Starts connecting, and reconnects until {@link #close}. */
     void open() {
         int pingMillis = transport.settings().electionTimeoutMillis();
         loop.execute(() -> {
@@ -102,7 +105,7 @@ final class PeerLink {
         return current != null && current.isActive() && current.isWritable();
     }
 
-    /** Completes when the peer has answered on this link, at once if it has. */
+    /** Completes when the peer has responded on this link; immediately if it already has. */
     CompletableFuture<Void> whenReady() {
         CompletableFuture<Void> future = new CompletableFuture<>();
         loop.execute(() -> {
@@ -115,7 +118,7 @@ final class PeerLink {
         return future;
     }
 
-    /** Ends the present connection; a new one follows. */
+    /** Closes the current connection and reconnects. */
     void drop(String reason) {
         loop.execute(() -> {
             if (channel != null) {
@@ -125,7 +128,7 @@ final class PeerLink {
         });
     }
 
-    /** Ends the connection for good. */
+    /** Closes the link permanently. */
     void close() {
         loop.execute(() -> {
             closed = true;
@@ -145,7 +148,7 @@ final class PeerLink {
     /**
      * Sends a request.
      *
-     * @throws RemotingException at once when the peer isn't connected
+     * @throws RemotingException immediately if the peer is not connected
      */
     void call(Object request, InvokeCallback callback, long timeoutMillis) throws RemotingException {
         PeerMessage kind = PeerMessage.of(request);
@@ -171,7 +174,10 @@ final class PeerLink {
         }
     }
 
-    /** Sends a request as {@link #call} does. The future fails if the peer is not connected, is late, or responds with an error. */
+    /**
+     * Sends a request as {@link #call} does. The future fails if the peer is not connected, times out, or responds with
+     * an error.
+     */
     <A> CompletableFuture<A> request(Message request, Class<A> responseType, Duration timeout) {
         CompletableFuture<A> response = new CompletableFuture<>();
         InvokeCallback callback = (result, failure) -> {
@@ -243,7 +249,7 @@ final class PeerLink {
         }
         Call call = calls.remove(frame.callId());
         if (call == null) {
-            return; // it came after its deadline
+            return; // the call has already timed out
         }
         call.deadline.cancel(false);
         if (!call.kind.acceptsResponse(frame.message())) {
@@ -260,7 +266,7 @@ final class PeerLink {
         if (current == null) {
             return;
         }
-        // Counted in pings, not in time: after a pause of this process the answers are still in the socket.
+        // Count pings, not time: after a pause of this process the responses are still in the socket buffer.
         if (missedPings >= MAX_MISSED_PINGS) {
             LOG.info("master {} has not answered {} pings; connecting again", peer, missedPings);
             current.close();
@@ -291,7 +297,7 @@ final class PeerLink {
             connectTo(literal);
             return;
         }
-        // A name server that doesn't answer may hold this thread, and this thread only.
+        // Resolve on a separate thread, so that an unresponsive name server blocks nothing else.
         transport.resolve(() -> {
             try {
                 InetAddress address = InetAddress.getByName(peer.host());
@@ -403,7 +409,7 @@ final class PeerLink {
         }
     }
 
-    /** Runs the callback on the thread that the caller asked for: the library takes the node's lock in the callback. */
+    /** Runs the callback on its own executor, because the library takes the node's lock in the callback. */
     private void complete(@Nullable InvokeCallback callback, @Nullable Object response, @Nullable Throwable failure) {
         if (callback == null) {
             return;

@@ -17,8 +17,8 @@ import org.haarbiter.common.protocol.ProblemsResponse;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The messages that may cross a connection between masters, each with its number on the wire. Nothing else is ever
- * decoded: the library's administrative calls are left out on purpose, as they would let any peer change the members.
+ * The messages allowed between masters, each with its wire number. Nothing else is decoded: the library's
+ * administrative RPCs are omitted on purpose, because they would let any peer change the membership.
  */
 enum PeerMessage {
     PING(1, RpcRequests.PingRequest.getDefaultInstance(), null),
@@ -71,7 +71,7 @@ enum PeerMessage {
         return number >= 0 && number < BY_NUMBER.length ? BY_NUMBER[number] : null;
     }
 
-    /** The kind of a message object; null when it may not cross. */
+    /** The kind of a message object; null if it is not allowed. */
     static @Nullable PeerMessage of(Object message) {
         for (PeerMessage kind : values()) {
             if (kind.prototype.getClass() == message.getClass()) {
@@ -81,7 +81,7 @@ enum PeerMessage {
         return null;
     }
 
-    /** The request kind of a class name; null when requests of that class are not taken. */
+    /** The request kind for a class name; null if requests of that class are not accepted. */
     static @Nullable PeerMessage requestForClass(String className) {
         for (PeerMessage kind : values()) {
             if (kind.isRequest() && kind.prototype.getClass().getName().equals(className)) {
@@ -99,7 +99,7 @@ enum PeerMessage {
         return number < FIRST_RESPONSE;
     }
 
-    /** True when {@code message} may answer a request of this kind: its own answer, or an error. */
+    /** True if {@code message} is a valid response to a request of this kind: its response type, or an error. */
     boolean acceptsResponse(Message message) {
         return message instanceof RpcRequests.ErrorResponse
                 || (responseType != null && responseType.isInstance(message));

@@ -32,7 +32,7 @@ public final class PeerProblemPoller {
         this.nameOf = nameOf;
     }
 
-    /** Queries every connected master, unless that was done in the last two seconds. For one thread. */
+    /** Queries every connected master, at most once every two seconds. Not thread-safe. */
     public void tick(long nowNanos) {
         if (polled && nowNanos - polledNanos < INTERVAL.toNanos()) {
             return;

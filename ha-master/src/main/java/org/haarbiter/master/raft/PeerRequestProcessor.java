@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
 
-/** Answers one kind of question that a leader asks beside Raft. */
+/** Handles one type of non-Raft request between masters. */
 final class PeerRequestProcessor<Q, A> implements RpcProcessor<Q> {
     private final Class<Q> requestType;
     private final Function<Q, CompletableFuture<A>> handler;

@@ -8,18 +8,18 @@ import com.alipay.sofa.jraft.util.SPI;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The factory through which the Raft library finds our transport, by its service file. The library's own transport binds every
- * interface and decodes Java objects.
+ * The service provider through which the Raft library finds our transport. The library's own transport binds to every
+ * interface and deserializes Java objects.
  */
 @SPI(priority = 100)
 public final class PeerRpcFactory implements RaftRpcFactory {
 
-    /** Called by the library, once a process. */
+    /** Called by the library, once per process. */
     public PeerRpcFactory() {}
 
     @Override
     public void registerProtobufSerializer(String className, Object... args) {
-        // The messages that are taken are listed in PeerMessage; the library can't add to them.
+        // PeerMessage lists the accepted messages; the library cannot add to them.
     }
 
     @Override
@@ -31,7 +31,7 @@ public final class PeerRpcFactory implements RaftRpcFactory {
         return client;
     }
 
-    /** False, since PeerServer keeps the order of appended entries itself; see there. */
+    /** Returns false, because PeerServer preserves the order of appended entries itself. */
     @Override
     public boolean isReplicatorPipelineEnabled() {
         return false;

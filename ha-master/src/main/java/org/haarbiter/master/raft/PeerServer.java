@@ -47,15 +47,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes the requests of the other masters on exactly the node's own address, and hands them to the Raft library. */
-@SuppressWarnings("FutureReturnValueIgnored") // a write or close that fails ends the channel, which is heard of
+/** Accepts requests from other masters, bound only to this node's address, and passes them to the Raft library. */
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the channel, which is reported
 final class PeerServer implements RpcServer {
     private static final Logger LOG = LoggerFactory.getLogger(PeerServer.class);
 
-    /** The most connections in all. A cluster has at most a few masters; further connections come from strangers. */
+    /**
+     * The maximum number of connections. A cluster has only a few masters; further connections come from unknown
+     * clients.
+     */
     private static final int MAX_CONNECTIONS = 64;
 
-    /** The most connections from one address, so that one stranger can't keep the other masters out. */
+    /** The maximum number of connections per address, so that one client cannot lock the other masters out. */
     private static final int MAX_PER_ADDRESS = 16;
 
     private static final int MAX_QUEUED_APPENDS = 4096;
@@ -69,9 +72,9 @@ final class PeerServer implements RpcServer {
     private final GenerationGuard generations;
 
     /**
-     * One thread keeps appended entries in the order in which they came. The library's own way, a thread for each pair of
-     * peers, waits up to 15 s for that thread when a connection ends, with a lock that the thread may need: no follower
-     * can be told of a new leader in that time.
+     * A single thread preserves the arrival order of appended entries. The library's design, one thread per pair of
+     * peers, waits up to 15 s for that thread when a connection closes, while holding a lock that the thread may need.
+     * During that time a follower cannot learn of a new leader.
      */
     private final ThreadPoolExecutor appendExecutor = new ThreadPoolExecutor(
             1,
@@ -95,9 +98,9 @@ final class PeerServer implements RpcServer {
     }
 
     /**
-     * Begins to listen.
+     * Starts listening.
      *
-     * @throws RaftStartException when the address can't be bound
+     * @throws RaftStartException if the address cannot be bound
      */
     void bind() throws RaftStartException {
         InetAddress address;
@@ -170,12 +173,14 @@ final class PeerServer implements RpcServer {
         return leaderContact;
     }
 
-    /** The port's limits, with its refusals, for metrics. */
+    /** The listener's connection limits and rejection counts, for metrics. */
     ConnectionLimits limits() {
         return acceptor.limits();
     }
 
-    /** Marks this address as another master's, so that strangers elsewhere can't keep that master from connecting. */
+    /**
+     * Marks this address as another master's, so that unauthenticated clients elsewhere cannot lock that master out.
+     */
     void addKnownAddress(InetAddress address) {
         acceptor.addKnownAddress(address);
     }
@@ -203,7 +208,7 @@ final class PeerServer implements RpcServer {
     }
 
     @Override
-    @SuppressWarnings("unchecked") // a processor gets only messages of the class it named
+    @SuppressWarnings("unchecked") // a processor receives only messages of the class it declared
     public void registerProcessor(RpcProcessor<?> processor) {
         PeerMessage kind = PeerMessage.requestForClass(processor.interest());
         if (kind != null) {
@@ -275,7 +280,7 @@ final class PeerServer implements RpcServer {
         @Override
         protected void channelRead0(ChannelHandlerContext context, RaftFrame frame) throws IOException {
             if (rejected) {
-                // What came in with the end of the handshake.
+                // Drop frames that arrived together with the end of the rejected handshake.
                 return;
             }
             Call call = new Call(this, frame.callId());
@@ -311,13 +316,13 @@ final class PeerServer implements RpcServer {
                 Executor executor = frame.kind() == PeerMessage.APPEND ? appendExecutor : processor.executor();
                 executor.execute(() -> {
                     if (frame.message() instanceof RpcRequests.AppendEntriesRequest append) {
-                        // Here, not where it came in: what has to wait for this node's own threads is late as well.
+                        // Record here, not on arrival, so that queueing in this node's own threads counts as delay too.
                         leaderContact.recordContact(append.getTerm(), System.nanoTime());
                     }
                     processor.handleRequest(call, frame.message());
                 });
             } catch (RuntimeException e) {
-                // The node is stopping, or has more to do than it can: the peer asks again.
+                // The node is stopping or overloaded; the peer will retry.
                 LOG.debug("a request {} of {} was not taken", frame.kind(), channel.remoteAddress(), e);
                 call.sendResponse(RpcRequests.ErrorResponse.newBuilder()
                         .setErrorCode(RaftError.EBUSY.getNumber())
@@ -329,7 +334,7 @@ final class PeerServer implements RpcServer {
         @Override
         public void channelInactive(ChannelHandlerContext context) {
             if (!appendExecutor.isShutdown()) {
-                // The library may wait in here, and this thread serves every connection.
+                // The library may block here, and this thread serves every connection.
                 appendExecutor.execute(() -> closeListeners.forEach(
                         listener -> listener.onClosed(String.valueOf(channel.remoteAddress()), this)));
             }
@@ -370,7 +375,7 @@ final class PeerServer implements RpcServer {
         }
     }
 
-    /** One request that awaits its answer. */
+    /** A request that awaits its response. */
     private record Call(RequestHandler connection, long callId) implements RpcContext {
 
         @Override

@@ -11,12 +11,13 @@ import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Mutual TLS between masters. Both contexts are fetched at each connection, so that renewed certificates count from then on.
+ * Mutual TLS between masters. Both contexts are fetched for each connection, so that renewed certificates take effect.
  *
  * @param server the context for inbound connections
  * @param client the context for outbound connections
- * @param verifier tests whether the other end is a master
- * @param revocationGuard closes a connection whose certificate is no longer accepted, and says whether the certificate is accepted now
+ * @param verifier tests whether the peer is a master
+ * @param revocationGuard returns whether the certificate is currently accepted, and closes the connection once it no
+ *     longer is
  */
 public record PeerTls(
         Supplier<SslContext> server,
@@ -29,7 +30,7 @@ public record PeerTls(
         return new PeerTls(tls::server, tls::client, tls.anyMaster(), tls::track);
     }
 
-    /** The reason to refuse the other end of a new connection; null if there is none. */
+    /** Returns why the peer of a new connection must be rejected; null if it is accepted. */
     @Nullable
     String problem(SSLSession session, Channel channel) {
         String problem = verifier.verify(CertificateNames.of(session));

@@ -25,11 +25,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All connections of one node to the other masters: a server on exactly the node's own address, and a link to every peer
- * that is kept connected whether it is used or not. A link made only when a vote needs it loses that round of the vote.
- * One thread serves them all. Thread-safe.
+ * A node's connections to the other masters: a server bound only to the node's address, and a link to every peer that
+ * stays connected even when idle. A link opened on demand would miss that round of an election. One thread serves all
+ * connections. Thread-safe.
  */
-@SuppressWarnings("FutureReturnValueIgnored") // a write or close that fails ends the channel, which is heard of
+@SuppressWarnings("FutureReturnValueIgnored") // a failed write or close ends the channel, which is reported
 final class PeerTransport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerTransport.class);
 
@@ -72,7 +72,7 @@ final class PeerTransport implements AutoCloseable {
         return server;
     }
 
-    /** Keeps exactly these peers connected from here on. */
+    /** Keeps exactly these peers connected from now on. */
     void setPeers(Collection<HostPort> peers) {
         Set<HostPort> desired = Set.copyOf(peers);
         links.forEach((peer, link) -> {
@@ -87,7 +87,7 @@ final class PeerTransport implements AutoCloseable {
         }
     }
 
-    /** The link to a peer, made now if there was none. */
+    /** Returns the link to a peer, creating it if necessary. */
     PeerLink link(HostPort peer) {
         return links.computeIfAbsent(peer, key -> {
             PeerLink link = new PeerLink(this, key, loop());
@@ -116,7 +116,7 @@ final class PeerTransport implements AutoCloseable {
         replicators.add(group);
     }
 
-    /** Wakes the replication to a peer that came back, on a thread that may wait for the node's lock. */
+    /** Resumes replication to a reconnected peer, on a thread that may wait for the node's lock. */
     void onPeerConnected(HostPort peer) {
         PeerId id = peerId(peer);
         for (ReplicatorGroup group : replicators) {
@@ -140,7 +140,7 @@ final class PeerTransport implements AutoCloseable {
         return (EventLoop) group.next();
     }
 
-    /** For fault tests: ends all connections and refuses new ones, as a cut cable would, until {@link #heal}. */
+    /** Closes all connections and rejects new ones until {@link #heal}. For fault tests and for a superseded master. */
     void isolate() {
         isolated = true;
         server.setRejecting(true);
@@ -165,7 +165,7 @@ final class PeerTransport implements AutoCloseable {
                 .awaitUninterruptibly(CLOSE_TIMEOUT_MILLIS);
     }
 
-    /** The address written as a literal; null when it is a name. */
+    /** Parses an IP literal; null if the host is a name. */
     static @Nullable InetAddress literalAddress(String host) {
         byte[] bytes = NetUtil.createByteArrayFromIpAddressString(host);
         if (bytes == null) {

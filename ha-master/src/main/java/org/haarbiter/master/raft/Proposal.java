@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
-/** One proposed entry that awaits its fate. */
+/** A proposed entry whose outcome is pending. */
 final class Proposal implements Closure {
     private final long expectedTerm;
     private final Supplier<@Nullable HostPort> leader;
@@ -43,8 +43,9 @@ final class Proposal implements Closure {
     }
 
     /**
-     * True if the status shows that the entry was never appended. The library uses one code both for an entry that it never took and
-     * for an entry it sent out before it was deposed. Only the messages differ. A message that is not known here counts as "unknown".
+     * True if the status shows that the entry was never appended. The library uses the same code for an entry that it
+     * rejected and for one that it replicated before losing leadership; only the messages differ. An unrecognized
+     * message counts as an unknown outcome.
      */
     private static boolean neverAppended(Status status) {
         String message = String.valueOf(status.getErrorMsg());

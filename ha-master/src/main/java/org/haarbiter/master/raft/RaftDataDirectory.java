@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 import org.rocksdb.NativeLibraryLoader;
 
 /**
- * The directory that holds one member's log. It is locked against a second process, and records its format version and owner.
- * The Raft library itself would silently take the log of another cluster, or of another member.
+ * The directory that holds one member's log. It is locked against a second process, and records its format version and
+ * owner. The Raft library itself would silently accept the log of another cluster or member.
  */
 final class RaftDataDirectory implements AutoCloseable {
     private static final String IDENTITY = "identity";
@@ -64,9 +64,10 @@ final class RaftDataDirectory implements AutoCloseable {
     }
 
     /**
-     * Locks and checks the directory, making it if it is missing.
+     * Locks and checks the directory, creating it if it is missing.
      *
-     * @throws RaftStartException when it can't be written, is in use, has another format version, or belongs to another cluster or member
+     * @throws RaftStartException if it cannot be written, is in use, has another format version, or belongs to another
+     *     cluster or member
      */
     static RaftDataDirectory open(RaftSettings settings) throws RaftStartException {
         Path path = settings.dataDirectory().toAbsolutePath();
@@ -85,7 +86,7 @@ final class RaftDataDirectory implements AutoCloseable {
     }
 
     /**
-     * Locks the directory whatever it holds, making it if it is missing.
+     * Locks the directory regardless of its contents, creating it if it is missing.
      *
      * @throws RaftStartException if it cannot be written or is in use
      */
@@ -133,7 +134,7 @@ final class RaftDataDirectory implements AutoCloseable {
     /**
      * Checks, without writing anything, that the directory is new or has this build's format version.
      *
-     * @throws RaftStartException when it has another version, or the version can't be read
+     * @throws RaftStartException if it has another version, or the version cannot be read
      */
     static void checkFormatVersion(Path path) throws RaftStartException {
         Path file = path.resolve(IDENTITY);
@@ -172,7 +173,7 @@ final class RaftDataDirectory implements AutoCloseable {
         try {
             return file.tryLock();
         } catch (OverlappingFileLockException e) {
-            return null; // another node in this very process
+            return null; // locked by another node in this process
         }
     }
 
@@ -189,9 +190,10 @@ final class RaftDataDirectory implements AutoCloseable {
     }
 
     /**
-     * Writes and syncs a small file. Needs no new file descriptor, so a process that has none left is not taken for a failed disk.
+     * Writes and syncs a small file. Needs no new file descriptor, so descriptor exhaustion is not mistaken for a disk
+     * failure.
      *
-     * @throws IOException when the disk takes no more
+     * @throws IOException if the write fails
      */
     private synchronized void probe() throws IOException {
         if (!Files.isWritable(path)) {
@@ -206,7 +208,7 @@ final class RaftDataDirectory implements AutoCloseable {
         }
     }
 
-    /** A sentence on what is wrong with the disk; null when it takes data. */
+    /** Probes the disk and returns an error message; null if it is writable. */
     @Nullable
     String checkDisk() {
         try {
@@ -292,8 +294,8 @@ final class RaftDataDirectory implements AutoCloseable {
     }
 
     /**
-     * Moves the log and all that belongs to it into a new subdirectory. The identity goes first, so that a master rejects what an
-     * interrupted call leaves behind.
+     * Moves the log and its related files into a new subdirectory. The identity file moves first, so that a master
+     * rejects the remains of an interrupted call.
      *
      * @return the subdirectory; null if there was nothing to move
      */
@@ -314,7 +316,10 @@ final class RaftDataDirectory implements AutoCloseable {
         return archiveDir;
     }
 
-    /** Takes the votes and snapshots from a subdirectory, after {@link #archive}. The identity comes last, for the same reason. */
+    /**
+     * Moves the votes and snapshots in from a subdirectory, after {@link #archive}. The identity file is written last,
+     * for the same reason.
+     */
     void install(Path staged, long generation, RaftSettings settings) throws IOException {
         for (String name : List.of(SNAPSHOTS, VOTES)) {
             Files.move(staged.resolve(name), path.resolve(name), StandardCopyOption.ATOMIC_MOVE);

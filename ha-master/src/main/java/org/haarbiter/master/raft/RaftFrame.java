@@ -8,15 +8,15 @@ import java.util.OptionalInt;
  * One message between masters, as it is sent.
  *
  * @param kind the kind of message
- * @param callId number that an answer repeats from its request
+ * @param callId matches a response to its request
  * @param message the message's content
  */
 record RaftFrame(PeerMessage kind, long callId, Message message) {
 
-    /** Largest frame that is read or sent, bytes after the length field. */
+    /** The maximum frame size, in bytes after the length field. */
     static final int MAX_BYTES = 4 << 20;
 
-    /** The size of a frame's head: kind and call. */
+    /** The size of a frame's header: kind and call ID. */
     static final int HEADER_BYTES = 1 + Long.BYTES;
 
     /** The call number of the reply to a greeting of another format version. Real calls are numbered from 1. */

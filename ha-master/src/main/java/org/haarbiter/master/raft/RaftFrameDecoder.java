@@ -16,10 +16,10 @@ import org.haarbiter.common.protocol.FormatVersion;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads frames: a length of four bytes, the number of a {@link PeerMessage}, the call, and the message as protobuf. The
- * side that accepted the connection first reads a greeting: a length, the word {@code HARAFT} with the format version, and the
- * cluster's group id. Whatever doesn't fit ends the connection before anything is made of it: a length is checked before a byte is kept
- * for it, a kind before its body is looked at.
+ * Decodes frames: a four-byte length, the number of a {@link PeerMessage}, the call ID, and the protobuf message. The
+ * accepting side first reads a greeting: a length, {@code HARAFT} with the format version, and the cluster's group ID.
+ * Invalid input closes the connection before it is processed: a length is checked before bytes are buffered for it, and
+ * a kind before its body is parsed.
  */
 final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
     static final String GREETING = "HARAFT" + FormatVersion.CURRENT + " ";
@@ -52,7 +52,7 @@ final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
         return new RaftFrameDecoder(groupId, true, false);
     }
 
-    /** A decoder for a connection that this node made: it reads answers only. */
+    /** A decoder for an outbound connection: it reads only responses. */
     static RaftFrameDecoder forResponses(String groupId) {
         return new RaftFrameDecoder(groupId, false, true);
     }

@@ -3,8 +3,8 @@ package org.haarbiter.master.raft;
 import com.alipay.sofa.jraft.option.NodeOptions;
 
 /**
- * The node's options, which carry the node's transport to its client. The library hands its options to the client that the factory
- * makes.
+ * Node options that carry the node's transport to its RPC client. The library passes its options to the client that the
+ * factory creates.
  */
 final class RaftNodeOptions extends NodeOptions {
     private static final int LEADER_LEASE_FACTOR = 3;
@@ -16,9 +16,10 @@ final class RaftNodeOptions extends NodeOptions {
     }
 
     /**
-     * How long a leader goes on without an answer from a majority. Nothing relies on this time being short. A leader's word counts only
-     * once a majority has confirmed it, and a leader that was elected meanwhile ends the old lead. If all masters are merely slow, a
-     * leader that steps down over late answers leaves them without any leader.
+     * How long a leader continues without a response from a majority. Safety does not depend on this being short: a
+     * leader's decisions take effect only once a majority has confirmed them, and a newly elected leader deposes the
+     * old one. If all masters are merely slow, stepping down because of late responses would leave them without a
+     * leader.
      */
     @Override
     public int getLeaderLeaseTimeoutMs() {

@@ -11,20 +11,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * The settings of one node of the replicated log.
  *
- * @param clusterId names the cluster, the same on all its members: 1 to 64 letters, digits, {@code -} or {@code _}. The transport
- *     refuses a node of another cluster, and the start refuses a data directory of another cluster
- * @param self the address this node binds and the others reach it at
- * @param initialMembers all first members, this node among them; empty for a node that waits to be added
+ * @param clusterId the cluster's ID, the same on all members: 1 to 64 letters, digits, {@code -} or {@code _}. Nodes
+ *     and data directories of another cluster are rejected
+ * @param self the address that this node binds and the others connect to
+ * @param initialMembers the initial members, including this node; empty for a node that waits to be added
  *     ({@code addMember}). Read only while the data directory is empty
- * @param dataDirectory the directory for log, votes and snapshots; made if it is missing
- * @param electionTimeoutMillis silence of the leader after which a member stands for election, 300 to 60,000; under 300 a
- *     loaded machine changes leaders for nothing
- * @param maxElectionDelayMillis jitter added to each election timeout, 100 to 60,000; a narrow jitter makes split votes
- * @param connectTimeoutMillis how long one attempt to connect to a peer may take, 10 to 10,000. Nothing waits for it:
- *     peers are connected in the background
- * @param snapshotIntervalSeconds a snapshot is saved at this interval when there is something new, 1 to 86,400
+ * @param dataDirectory the directory for log, votes and snapshots; created if it is missing
+ * @param electionTimeoutMillis the time without leader contact after which a member starts an election, 300 to 60,000;
+ *     below 300 a loaded host causes needless leader changes
+ * @param maxElectionDelayMillis jitter added to each election timeout, 100 to 60,000; too little causes split votes
+ * @param connectTimeoutMillis the timeout of one connection attempt, 10 to 10,000. Nothing waits for it: peers are
+ *     connected in the background
+ * @param snapshotIntervalSeconds the interval between snapshots if there are new entries, 1 to 86,400
  * @param snapshotEveryEntries a snapshot is also saved after this many entries, 1 to 1,000,000
- * @param tls the mutual TLS; null for plain text, which is for the loopback interface and the lab only
+ * @param tls the mutual TLS; null for plain text, which is only for loopback and tests
  */
 public record RaftSettings(
         String clusterId,
@@ -40,7 +40,7 @@ public record RaftSettings(
 
     private static final Pattern CLUSTER_ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
 
-    /** Checks everything; throws {@link IllegalArgumentException} with all mistakes, one a line. */
+    /** Validates all values; throws {@link IllegalArgumentException} listing every error, one per line. */
     public RaftSettings {
         initialMembers = List.copyOf(initialMembers);
         List<String> errors = new ArrayList<>();
@@ -64,7 +64,10 @@ public record RaftSettings(
         }
     }
 
-    /** The normal profile in plain text: election timeout 500 ms, delay 300 ms, a snapshot each 10 minutes or 1,000 entries. */
+    /**
+     * The default profile without TLS: election timeout 500 ms, delay 300 ms, a snapshot every 10 minutes or 1,000
+     * entries.
+     */
     public static RaftSettings of(String clusterId, HostPort self, List<HostPort> initialMembers, Path dataDirectory) {
         return new RaftSettings(clusterId, self, initialMembers, dataDirectory, 500, 300, 50, 600, 1000, null);
     }
@@ -128,7 +131,7 @@ public record RaftSettings(
                 peerTls);
     }
 
-    /** The cluster id in the form the Raft library wants: it must begin with a letter. */
+    /** The cluster ID in the form that the Raft library requires: it must begin with a letter. */
     String groupId() {
         return "ha-" + clusterId;
     }

@@ -2,11 +2,11 @@ package org.haarbiter.master.raft;
 
 import org.jspecify.annotations.Nullable;
 
-/** The replicated log can't start; the message is a sentence for the operator. */
+/** Thrown when the replicated log cannot start; the message is for the operator. */
 public final class RaftStartException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** Creates the exception from the sentence and its cause, if there is a cause. */
+    /** Creates the exception with a message and an optional cause. */
     public RaftStartException(String message, @Nullable Throwable cause) {
         super(message, cause);
     }

@@ -12,24 +12,25 @@ public interface ReplicatedLog extends AutoCloseable {
      * Proposes an entry.
      *
      * @param entry its bytes
-     * @param expectedTerm the term in which the proposer believes to lead; in any other term the entry is refused
-     * @return completes with the entry's index once this node has applied it; fails with {@link NotLeaderException} when it
-     *     is certain that it was not and will not be committed in that term by this call, and with another exception when
-     *     that is unknown
+     * @param expectedTerm the term in which the proposer believes it is the leader; in any other term the entry is
+     *     rejected
+     * @return completes with the entry's index once this node has applied it; fails with {@link NotLeaderException} if
+     *     this call certainly did not and will not commit it in that term, and with another exception if the outcome is
+     *     unknown
      */
     CompletableFuture<Long> propose(byte[] entry, long expectedTerm);
 
     /**
-     * Asks a quorum whether this node still leads in {@code expectedTerm} (ReadIndex, safe mode).
+     * Confirms with a quorum that this node is still the leader in {@code expectedTerm} (ReadIndex, safe mode).
      *
      * @return completes when a quorum has confirmed it after the call; fails otherwise
      */
     CompletableFuture<Void> confirmLeadership(long expectedTerm);
 
     /**
-     * Waits until this node has applied everything that a quorum had committed at the time of the call. On a follower, too.
+     * Waits until this node has applied every entry committed before the call. Also works on a follower.
      *
-     * @return fails where no quorum can be asked
+     * @return fails if no quorum is reachable
      */
     CompletableFuture<Void> catchUp();
 
@@ -46,10 +47,10 @@ public interface ReplicatedLog extends AutoCloseable {
     /** Removes a voting member, which may be this node; completes when committed. */
     CompletableFuture<Void> removeMember(HostPort member);
 
-    /** Hands leadership to another member; completes when this node has stepped down in its favour. */
+    /** Transfers leadership to another member; completes when this node has stepped down in its favour. */
     CompletableFuture<Void> transferLeadership(HostPort member);
 
-    /** Leaves the group's traffic in an orderly way; the log stays on disk. */
+    /** Shuts the node down gracefully; the log stays on disk. */
     @Override
     void close();
 }

@@ -6,12 +6,12 @@ import com.alipay.sofa.jraft.util.timer.DefaultTimer;
 import com.alipay.sofa.jraft.util.timer.Timer;
 
 /**
- * Raft's timers as threads that sleep until something is due. The library's own are wheels that turn a thousand times a
- * second each, four of them a node: an idle master was seen to spend a tenth of a core on turning.
+ * Provides Raft timers that sleep until a task is due. The library's default is four timer wheels per node, each
+ * ticking a thousand times a second, which was measured to cost an idle master a tenth of a core.
  */
 @SPI(priority = 100)
 public final class SleepingTimerFactory extends DefaultRaftTimerFactory {
-    /** Made by the library's service loader. */
+    /** Called by the library's service loader. */
     public SleepingTimerFactory() {}
 
     @Override

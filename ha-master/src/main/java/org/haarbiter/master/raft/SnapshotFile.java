@@ -9,7 +9,9 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.haarbiter.common.protocol.FormatVersion;
 
-/** The one file of a snapshot: a mark, the format version, the state's checksum and length, the state's bytes. */
+/**
+ * The single file of a snapshot: a magic number, the format version, the state's checksum and length, and the state.
+ */
 final class SnapshotFile {
     static final String NAME = "state";
 

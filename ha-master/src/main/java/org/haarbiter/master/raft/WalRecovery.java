@@ -39,7 +39,7 @@ final class WalRecovery {
     private WalRecovery() {}
 
     /**
-     * Removes a zero-filled last write from the newest WAL file. Other damage at the end is left for RocksDB to judge.
+     * Removes a zero-filled last write from the newest WAL file. Other damage at the end is left to RocksDB.
      *
      * @param directory the RocksDB directory, which must not be open; it may be missing
      * @throws RaftStartException if an intact record follows a damaged one, or a file cannot be read or truncated

@@ -1,4 +1,4 @@
-/** The replicated log: sofa-jraft behind a small edge of our own. */
+/** The replicated log: sofa-jraft behind a small interface. */
 @NullMarked
 package org.haarbiter.master.raft;
 

@@ -1,8 +1,9 @@
 package org.haarbiter.master.sentinel;
 
 /**
- * A channel pattern of PSUBSCRIBE: {@code *}, {@code ?}, {@code [a-c]}, {@code [^ab]}, and {@code \} before a character that is meant. Takes
- * time in proportion to the lengths of both texts at most: strangers send these patterns, and one thread matches them.
+ * A PSUBSCRIBE channel pattern: {@code *}, {@code ?}, {@code [a-c]}, {@code [^ab]}, and {@code \} to escape a
+ * character. Matching time is bounded by the product of both lengths, because untrusted clients send these patterns and
+ * one thread matches them.
  */
 record Glob(String pattern) {
 
@@ -22,7 +23,7 @@ record Glob(String pattern) {
                 patternPos = nextPos;
                 channelPos++;
             } else if (starPos >= 0) {
-                // Only the newest star need take one character more: what came before it fits as it is.
+                // Only the last star needs to consume one more character: everything before it already matches.
                 patternPos = starPos + 1;
                 channelPos = ++backtrackPos;
             } else {

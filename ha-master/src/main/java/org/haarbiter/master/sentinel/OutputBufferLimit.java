@@ -6,19 +6,19 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The answers in memory that the port's clients haven't read yet. Anybody may ask for much and read nothing. So above the limit, the
- * client that hasn't read for the longest time is closed. Confined to the port's thread.
+ * Bounds the memory used by replies that clients have not read. Any client can request much and read nothing, so above
+ * the limit the client with the oldest backlog is disconnected. Confined to the listener's thread.
  */
 final class OutputBufferLimit {
     private final long maxBytes;
 
-    /** The unread bytes of each client. The client that has had unread bytes for longest comes first. */
+    /** The unread bytes of each client, oldest backlog first. */
     private final Map<Channel, Long> bytesByClient = new LinkedHashMap<>();
 
     private long totalBytes;
 
     /**
-     * Starts without unread answers.
+     * Creates an empty tracker.
      *
      * @param maxBytes the limit of unread bytes for all clients together
      */
@@ -26,7 +26,7 @@ final class OutputBufferLimit {
         this.maxBytes = maxBytes;
     }
 
-    /** Counts an answer that was given to the network, which may take it at once or never. */
+    /** Accounts for a reply written to the channel, which may send it immediately or never. */
     void add(Channel client, int bytes, ChannelFuture sent) {
         if (sent.isDone()) {
             return;
@@ -40,7 +40,7 @@ final class OutputBufferLimit {
         while (totalBytes > maxBytes) {
             Channel oldest = bytesByClient.keySet().iterator().next();
             long before = totalBytes;
-            // Its answers fail here, which takes them off.
+            // Closing fails its pending writes, which subtracts their bytes.
             oldest.close();
             if (totalBytes == before) {
                 return;

@@ -5,8 +5,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes sure that this master has what a quorum has committed, with at most one question to the quorum under way. A caller that asks
- * meanwhile waits for the next question, which begins when the present one ends. Thread-safe.
+ * Ensures that this master has applied all committed entries, with at most one read-index request in flight. Callers
+ * that arrive meanwhile share the next request, which starts when the current one ends. Thread-safe.
  */
 final class ReadIndexBarrier {
     private final Supplier<CompletableFuture<Void>> readIndex;
@@ -14,15 +14,17 @@ final class ReadIndexBarrier {
     private @Nullable CompletableFuture<Void> next;
 
     /**
-     * Asks nothing yet.
+     * Creates an idle barrier.
      *
-     * @param readIndex asks the quorum; the answer is about the time of the question or later
+     * @param readIndex starts a read-index request, whose result reflects the time of the call or later
      */
     ReadIndexBarrier(Supplier<CompletableFuture<Void>> readIndex) {
         this.readIndex = readIndex;
     }
 
-    /** Completes once this master has everything that was committed before the call; fails where no quorum can be asked. */
+    /**
+     * Completes once this master has applied every entry committed before the call; fails if no quorum is reachable.
+     */
     CompletableFuture<Void> catchUp() {
         CompletableFuture<Void> future;
         synchronized (this) {

@@ -14,14 +14,21 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Turns what clients send into the words of a command, and refuses what is longer, or comes more slowly, than any client of Sentinel needs. */
+/**
+ * Decodes client input into command arguments. Rejects commands that are larger or arrive more slowly than any Sentinel
+ * client needs.
+ */
 final class RespDecoder extends ByteToMessageDecoder {
     private static final int MAX_ARGS = 64;
 
-    /** The largest command, in bytes as it is sent. The longest commands have a user with its password, or some channels. */
+    /**
+     * The maximum size of a command on the wire. The longest commands carry a user and password, or several channels.
+     */
     private static final int MAX_COMMAND_BYTES = 2_048;
 
-    /** The longest time from a command's first byte to its last: half a command must not stay in memory. */
+    /**
+     * The maximum time from a command's first byte to its last, so that an incomplete command does not stay in memory.
+     */
     private static final int COMMAND_TIMEOUT_MILLIS = 5_000;
 
     private static final String NON_COMMAND_PREFIXES = "+-:$";
@@ -30,7 +37,10 @@ final class RespDecoder extends ByteToMessageDecoder {
     private final Semaphore partialCommandSlots;
     private @Nullable ScheduledFuture<?> deadline;
 
-    /** Creates a decoder. {@code partialCommandSlots} limits how many connections may have sent half a command; all decoders share it. */
+    /**
+     * Creates a decoder. {@code partialCommandSlots} limits the connections with an incomplete command; all decoders
+     * share it.
+     */
     RespDecoder(Semaphore partialCommandSlots) {
         this.partialCommandSlots = partialCommandSlots;
     }
@@ -52,7 +62,7 @@ final class RespDecoder extends ByteToMessageDecoder {
         }
     }
 
-    /** Reads the words of one command; null while the command is incomplete. */
+    /** Reads the arguments of one command; null while the command is incomplete. */
     private static @Nullable List<String> readCommand(ByteBuf in) {
         char first = (char) in.getByte(in.readerIndex());
         String line = readLine(in);

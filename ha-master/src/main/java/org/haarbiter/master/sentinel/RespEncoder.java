@@ -4,7 +4,7 @@ import io.netty.buffer.ByteBuf;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** Replies as they cross the wire, in version 2 or 3 of the Redis protocol (RESP). */
+/** Encodes replies in version 2 or 3 of the Redis protocol (RESP). */
 final class RespEncoder {
     private RespEncoder() {}
 
@@ -50,7 +50,7 @@ final class RespEncoder {
 
     private static void writeLine(ByteBuf out, char kind, String text) {
         out.writeByte(kind);
-        // What a client sent may stand in an error: it must not end the line.
+        // An error may echo client input, which must not terminate the line.
         out.writeCharSequence(text.replace('\r', ' ').replace('\n', ' '), StandardCharsets.UTF_8);
         out.writeBytes(CRLF);
     }

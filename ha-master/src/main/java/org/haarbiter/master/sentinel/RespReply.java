@@ -10,16 +10,16 @@ sealed interface RespReply {
     RespReply OK = new SimpleString("OK");
     RespReply NULL_ARRAY = new NullArray();
 
-    /** A word without line breaks, such as OK. */
+    /** A string without line breaks, such as OK. */
     record SimpleString(String text) implements RespReply {}
 
     /** A failure; the first word is its code. */
     record Failure(String text) implements RespReply {}
 
-    /** A whole number. */
+    /** An integer. */
     record Int(long value) implements RespReply {}
 
-    /** A text. */
+    /** A length-prefixed string. */
     record BulkString(String value) implements RespReply {}
 
     /** A missing list: a null array, or a null in version 3. */
@@ -33,7 +33,7 @@ sealed interface RespReply {
         }
     }
 
-    /** Names with values, in this order; in version 2 a list of names and values by turns. */
+    /** An ordered map; in version 2 a list of alternating names and values. */
     record Fields(LinkedHashMap<String, RespReply> values) implements RespReply {}
 
     /** A message to a subscriber; in version 2 an ordinary list. */
@@ -44,7 +44,7 @@ sealed interface RespReply {
         }
     }
 
-    /** An error of the usual kind. */
+    /** An error with the generic ERR code. */
     static Failure error(String message) {
         return new Failure("ERR " + message);
     }

@@ -13,19 +13,19 @@ import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One client's session: its protocol version, its identity, its subscriptions, and the answers that it gets. Pure, except that it
- * asks for the groups. Confined to the thread of the client's connection.
+ * Handles one client's commands and holds its session: protocol version, identity and subscriptions. Pure, except that
+ * it reads the groups. Confined to the thread of the client's connection.
  */
 final class SentinelCommandHandler {
 
-    /** The facts about this master that every conversation needs. */
+    /** The information about this master that every session needs. */
     record ServerInfo(
             String id,
             List<HostPort> peers,
             List<String> peerIds,
             @Nullable Credentials credentials) {}
 
-    /** The Redis groups as this master has them now. */
+    /** The Redis groups in this master's current state. */
     interface GroupSource {
         /** All Redis groups, by name. */
         SortedMap<String, SentinelGroup> all();
@@ -35,7 +35,7 @@ final class SentinelCommandHandler {
         SentinelGroup get(String name);
     }
 
-    /** The answer to a request. */
+    /** The response to a request. */
     record Response(List<RespReply> replies, boolean closeAfter) {
         static Response of(RespReply reply) {
             return new Response(List.of(reply), false);
@@ -47,7 +47,7 @@ final class SentinelCommandHandler {
     /** The user name of clients that give none. */
     private static final String DEFAULT_USER = "default";
 
-    /** The Redis version that is reported. Clients read from it what the protocol can do. */
+    /** The reported Redis version. Clients infer the supported protocol features from it. */
     private static final String REDIS_VERSION = "7.2.0";
 
     private static final RespReply HELP = RespReply.bulkStrings(
@@ -78,7 +78,7 @@ final class SentinelCommandHandler {
         this.authenticated = serverInfo.credentials() == null;
     }
 
-    /** The protocol version that the client wants: 2 or 3. */
+    /** The client's protocol version: 2 or 3. */
     int version() {
         return version;
     }
@@ -101,7 +101,7 @@ final class SentinelCommandHandler {
         return new RespReply.Push(RespReply.bulkStrings(args).items());
     }
 
-    /** True if the answer depends on the groups. This master must then first know that it has caught up with the quorum. */
+    /** True if the response depends on the groups, so this master must first catch up with the quorum. */
     boolean needsGroups(List<String> request) {
         return authenticated
                 && List.of("SENTINEL", "INFO", "ROLE").contains(upperArg(request, 0))
@@ -217,9 +217,9 @@ final class SentinelCommandHandler {
     }
 
     /**
-     * True if the credentials are right. If no password is required, any password is right, as at a Sentinel whose default user has
-     * none. Many clients are set up with a password that nobody needs. A client that knows only a password says that it is the default
-     * user.
+     * True if the credentials are valid. If no password is required, any password is accepted, as by a Sentinel whose
+     * default user has none; many clients are configured with an unneeded password. A client that sends only a password
+     * authenticates as the default user.
      */
     private boolean credentialsMatch(String user, String password) {
         Credentials credentials = serverInfo.credentials();
@@ -228,7 +228,7 @@ final class SentinelCommandHandler {
                         && constantTimeEquals(credentials.password(), password));
     }
 
-    /** Compares two texts in a time that doesn't reveal how much of them matched. */
+    /** Compares two strings in constant time. */
     private static boolean constantTimeEquals(String a, String b) {
         return MessageDigest.isEqual(a.getBytes(StandardCharsets.UTF_8), b.getBytes(StandardCharsets.UTF_8));
     }
@@ -307,7 +307,7 @@ final class SentinelCommandHandler {
                 new RespReply.Int(channels.size() + patterns.size())));
     }
 
-    // ---- what Sentinel knows
+    // ---- SENTINEL subcommands
 
     private RespReply sentinel(List<String> request) {
         String subcommand = upperArg(request, 1);

@@ -12,14 +12,14 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * A Redis group as Sentinel's clients see it.
+ * A Redis group as Sentinel clients see it.
  *
  * @param name the group's name
- * @param epoch the group's fencing number
- * @param primary the address that takes writes, or will in a moment: the candidate's, once a candidate is chosen
- * @param down true if no member takes writes, and no successor is chosen yet
+ * @param epoch the group's fencing token
+ * @param primary the address that is writable or about to be: the candidate's, once one is selected
+ * @param down true if no member is writable and no candidate is selected yet
  * @param replicas all other members
- * @param failoverBlocker why the group couldn't survive the loss of its primary now; empty if it could
+ * @param failoverBlocker why the group could not fail over now; empty if it could
  */
 record SentinelGroup(
         String name, long epoch, HostPort primary, boolean down, List<Replica> replicas, String failoverBlocker) {
@@ -29,14 +29,15 @@ record SentinelGroup(
     }
 
     /**
-     * A member that isn't the primary.
+     * A member that is not the primary.
      *
-     * @param down true if clients shouldn't read from the member: it is away, silent, has moved, or doesn't run
-     * @param linkUp true if the member receives from the primary
+     * @param down true if clients should not read from the member: it is out of sync, unreachable, not running, or has
+     *     changed its address
+     * @param linkUp true if the member replicates from the primary
      */
     record Replica(HostPort address, boolean down, boolean linkUp, int priority) {}
 
-    /** True if clients of Sentinel may ask for this group. */
+    /** True if this group is visible to Sentinel clients. */
     static boolean isMonitored(Group group) {
         return group.positionKind() == PositionKind.REPLICATION_OFFSET;
     }

@@ -17,13 +17,12 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Redis groups as this master has applied them. Written by the decision thread, read by any; what was heard of replicas is as old
- * as the decision thread's last tick.
+ * The Redis groups in this master's applied state. Written by the decision thread, readable by any. Replica reports are
+ * as of the decision thread's last tick.
  */
 public final class SentinelGroups implements SentinelCommandHandler.GroupSource {
     /**
-     * The interval at which the groups' readiness is judged. Clients ask for readiness only by CKQUORUM, which monitors send every few
-     * seconds.
+     * The interval for evaluating group readiness. Only CKQUORUM needs it, and monitors send that every few seconds.
      */
     private static final long EVALUATION_NANOS = 1_000_000_000;
 
@@ -38,7 +37,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
     private volatile Map<String, String> failoverBlockers = Map.of();
     private long evaluatedNanos = Long.MIN_VALUE / 2;
 
-    /** The address at which each group's clients were last known to write. Confined to the decision thread. */
+    /** The last announced primary address of each group. Confined to the decision thread. */
     private final TreeMap<String, HostPort> announcedPrimaries = new TreeMap<>();
 
     /**
@@ -52,7 +51,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         this.events = events;
     }
 
-    /** Takes the new state, when the log has advanced or a restart reads it again. */
+    /** Updates the state after a new entry, or during log replay after a restart. */
     public void onApplied(ClusterState after) {
         List<Group> changed = after.changedSince(state);
         state = after;
@@ -63,7 +62,10 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         }
     }
 
-    /** Announces a new primary, but only once it takes writes. It would refuse a client that was told earlier. */
+    /**
+     * Announces a new primary only once it is writable. It would reject the writes of a client that was notified
+     * earlier.
+     */
     private void announcePrimary(Group group) {
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Promoting) {
             return;

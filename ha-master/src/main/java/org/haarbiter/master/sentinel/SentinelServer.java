@@ -38,31 +38,36 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Listens for clients of Redis Sentinel. Each question about groups is answered once the quorum has confirmed that this master is up
- * to date; where it can't, the client is told so, and asks another master.
+ * The listener for Redis Sentinel clients. It responds to a query about groups only after a quorum has confirmed that
+ * this master is up to date. Otherwise the client gets an error and tries another master.
  */
 public final class SentinelServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SentinelServer.class);
     private static final int THREADS = 1;
     private static final int BACKLOG = 512;
 
-    /** The most connections: more than a fleet's clients at one master. Each connection costs some kilobytes. */
+    /**
+     * The maximum number of connections: more than a fleet's clients on one master. Each connection costs a few
+     * kilobytes.
+     */
     private static final int MAX_CONNECTIONS = 20_000;
 
     private static final int MAX_PER_ADDRESS = 5_000;
     private static final int MAX_PIPELINED = 128;
 
-    /** The largest burst of commands from one address. A client asks when it connects and when it has lost its primary. */
+    /** The command burst limit per address. A client queries when it connects and when it has lost its primary. */
     private static final int COMMAND_BURST = 2_000;
 
     private static final int COMMANDS_PER_SECOND = 1_000;
     private static final int THROTTLE_MILLIS = 100;
     private static final int WRITE_TIMEOUT_MILLIS = 10_000;
 
-    /** The most connections that may have sent half a command. Nearly all commands come in one piece. */
+    /** The maximum number of connections with an incomplete command. Nearly all commands arrive in one read. */
     private static final int MAX_PARTIAL_COMMANDS = 1_000;
 
-    /** The most unread bytes of all clients together. An answer about a thousand groups is some hundred kilobytes. */
+    /**
+     * The maximum unread bytes of all clients together. A reply for a thousand groups takes a few hundred kilobytes.
+     */
     private static final int MAX_OUTPUT_BYTES = 32 << 20;
 
     private final HostPort bindAddress;
@@ -77,17 +82,17 @@ public final class SentinelServer implements AutoCloseable {
 
     private final Semaphore partialCommandSlots = new Semaphore(MAX_PARTIAL_COMMANDS);
 
-    /** The answers that clients haven't read yet. Confined to the port's thread. */
+    /** Tracks replies that clients have not read yet. Confined to the listener's thread. */
     private final OutputBufferLimit outputLimit = new OutputBufferLimit(MAX_OUTPUT_BYTES);
 
-    /** The rate limit of commands. It counts per address, not per connection, since a new connection is easily had. */
+    /** Limits the command rate per address, not per connection, because a client can easily reconnect. */
     private final RateLimiter rateLimiter = new RateLimiter(COMMAND_BURST, COMMANDS_PER_SECOND);
 
     /**
-     * Doesn't bind yet.
+     * Creates the server without binding.
      *
      * @param groups the Redis groups as this master knows them
-     * @param readIndex asks the quorum; see {@link ReadIndexBarrier}
+     * @param readIndex starts a read-index request; see {@link ReadIndexBarrier}
      */
     public SentinelServer(
             SentinelSettings settings, SentinelGroups groups, Supplier<CompletableFuture<Void>> readIndex) {
@@ -98,9 +103,9 @@ public final class SentinelServer implements AutoCloseable {
     }
 
     /**
-     * Begins to accept.
+     * Starts accepting connections.
      *
-     * @throws IOException naming the address, where it can't be bound
+     * @throws IOException naming the address, if it cannot be bound
      */
     public void start() throws IOException {
         ChannelFuture bound = new ServerBootstrap()
@@ -110,7 +115,7 @@ public final class SentinelServer implements AutoCloseable {
                 .option(ChannelOption.SO_REUSEADDR, true)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
                 .childOption(ChannelOption.TCP_NODELAY, true)
-                // What the other ports live on is outside the heap, and strangers here mustn't use it up.
+                // Use heap buffers: the other listeners need direct memory, which untrusted clients must not exhaust.
                 .childOption(ChannelOption.ALLOCATOR, new UnpooledByteBufAllocator(false))
                 .childHandler(new ChannelInitializer<Channel>() {
                     @Override
@@ -147,7 +152,7 @@ public final class SentinelServer implements AutoCloseable {
                         new Client(host, new SentinelCommandHandler(serverInfo, clientIds.incrementAndGet(), groups)));
     }
 
-    /** The port's limits, with its refusals, for metrics. */
+    /** The listener's connection limits and rejection counts, for metrics. */
     public ConnectionLimits limits() {
         return limits;
     }
@@ -212,7 +217,7 @@ public final class SentinelServer implements AutoCloseable {
             processPending(context);
         }
 
-        /** Answers the waiting requests one after another, since a client tells answers apart by their order. */
+        /** Processes pending requests sequentially, because a client matches replies to requests by order. */
         private void processPending(ChannelHandlerContext context) {
             while (!busy && !pending.isEmpty()) {
                 List<String> request = pending.remove();
@@ -243,7 +248,7 @@ public final class SentinelServer implements AutoCloseable {
             }
         }
 
-        /** Stops reading from a client that doesn't read its answers, and closes its connection after a while. */
+        /** Stops reading from a client that does not read its replies, and disconnects it after a timeout. */
         @Override
         public void channelWritabilityChanged(ChannelHandlerContext context) {
             boolean writable = context.channel().isWritable();
@@ -293,7 +298,7 @@ public final class SentinelServer implements AutoCloseable {
                 reject(context, String.valueOf(error.getMessage()));
                 return;
             }
-            // The latter: a client that was gone in the middle of a command.
+            // PrematureChannelClosureException: the client disconnected in the middle of a command.
             if (error instanceof IOException || error instanceof PrematureChannelClosureException) {
                 LOG.debug("sentinel: {}: {}", context.channel().remoteAddress(), error.toString());
             } else {

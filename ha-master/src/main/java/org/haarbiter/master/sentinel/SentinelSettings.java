@@ -13,12 +13,12 @@ import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for answering clients of Redis Sentinel.
+ * The settings of the Redis Sentinel listener.
  *
- * @param cluster the arbiter's identity
+ * @param cluster the arbiter cluster's ID
  * @param name this master's name
- * @param masters the address at which each master answers, by name, including this master
- * @param credentials the credentials that clients must give; null for none
+ * @param masters each master's Sentinel address, by name, including this master
+ * @param credentials the credentials required from clients; null for none
  */
 public record SentinelSettings(
         String cluster,
@@ -26,7 +26,7 @@ public record SentinelSettings(
         SortedMap<String, HostPort> masters,
         @Nullable Credentials credentials) {
 
-    /** Refuses settings in which this master has no address. */
+    /** Rejects settings in which this master has no address. */
     public SentinelSettings {
         if (!masters.containsKey(name)) {
             throw new IllegalArgumentException(

@@ -44,10 +44,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Takes requests over HTTP. docs/member.md has the calls. */
+/** The service's HTTP API, documented in docs/member.md. */
 public final class MemberServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemberServer.class);
-    /** The number of request threads: enough for one slow group, the groups that are away, and all others. See {@link ShardStore}. */
+    /** Enough request threads for one slow group, the unavailable groups, and all others. See {@link ShardStore}. */
     private static final int THREADS = 300;
 
     private static final int QUEUE_CAPACITY = 2_000;
@@ -76,7 +76,7 @@ public final class MemberServer implements AutoCloseable {
     private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
 
-    /** A request that isn't right. */
+    /** A rejected request. */
     private static final class RejectedException extends Exception {
         private static final long serialVersionUID = 1;
         private final int status;
@@ -87,7 +87,7 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /** The JSON mapper. It sorts map keys, so that the same answer reads the same each time. */
+    /** Sorts map keys, so that responses are deterministic. */
     private final ObjectMapper mapper = JsonMapper.builder()
             .enable(SerializationFeature.ORDER_MAP_ENTRIES_BY_KEYS)
             .build();
@@ -99,13 +99,13 @@ public final class MemberServer implements AutoCloseable {
     private final OutboxRelay relay;
     private final RateLimits limits;
 
-    /** The names that the service is asked by. */
+    /** The allowed values of the Host header. */
     private final Set<String> hosts;
 
     private final @Nullable SearchClient search;
     private final HttpListener listener;
 
-    /** Creates the server, which listens at once. */
+    /** Creates the server and starts listening. */
     public MemberServer(
             MemberSettings settings, ShardStore shards, Bindings bindings, DerivedStores stores, OutboxRelay relay)
             throws IOException {
@@ -173,7 +173,7 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /** A request's kind: one of a few, whatever is asked for. */
+    /** Maps a request to one of a fixed set of routes. */
     private static String route(String method, List<String> path) {
         String route = method + " " + path.get(0) + "/" + path.size();
         return ROUTES.contains(route) ? route : "unknown";
@@ -250,7 +250,7 @@ public final class MemberServer implements AutoCloseable {
         return token;
     }
 
-    /** The least version that the client demands, so that it sees its own write whatever a cache has. */
+    /** The minimum version that the client requires, which gives it read-your-writes consistency despite caches. */
     private static long minVersion(Request request) throws RejectedException {
         String version = request.headers().get("Min-Version");
         if (version == null) {
@@ -283,7 +283,7 @@ public final class MemberServer implements AutoCloseable {
             LOG.debug("account: {}", name, e);
             validEncoding = false;
         }
-        // Of bytes that are no UTF-8 nothing is left by which two accounts could be told apart.
+        // Invalid UTF-8 decodes to U+FFFD, which would make different accounts indistinguishable.
         if (!validEncoding || decoded.indexOf('\uFFFD') >= 0) {
             throw new RejectedException(
                     400, "account: '" + name + "' (must be UTF-8, encoded for a URL, with %25 for '%')");
@@ -295,13 +295,13 @@ public final class MemberServer implements AutoCloseable {
         return new Account(platform, decoded);
     }
 
-    /** Creates a member. Its number follows from the token, so that a repeated request makes no second member. */
+    /** Creates a member. Its ID is derived from the token, so that a retry does not create a second member. */
     private Reply createMember(String token) throws ShardException {
         try {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8));
             long id;
             long version = 0;
-            // Among a billion members two may get the same number: the later one takes the next.
+            // Among a billion members IDs may collide; the later member takes the next ID.
             for (id = Math.max(1, ByteBuffer.wrap(hash).getLong() >>> 1); version == 0; id++) {
                 version = shards.members().create(id, token);
             }
@@ -314,8 +314,8 @@ public final class MemberServer implements AutoCloseable {
     }
 
     /**
-     * Reads a member from the first source that has it: the near cache, a near replica, the shard's primary. Search answers while the
-     * whole group is away.
+     * Reads a member from the first source that has it: the local cache, a local replica, or the shard's primary. Falls
+     * back to search while the whole group is unavailable.
      */
     private Reply getMember(String caller, long id, long minVersion) throws RejectedException, ShardException {
         String name = Long.toString(id);
@@ -419,7 +419,7 @@ public final class MemberServer implements AutoCloseable {
     private Reply jsonResponse(long member, Account account, BindResponse result) throws RejectedException {
         return switch (result.result()) {
             case BOUND, FREE -> jsonResponse(200, Map.of("member", Long.toString(member), "version", result.version()));
-            // Never by whom.
+            // Never reveal which member.
             case HELD -> throw new RejectedException(409, account + " belongs to another member, or is being bound");
             case PLATFORM_TAKEN ->
                 throw new RejectedException(409, "member " + member + " has another account of " + account.platform());

@@ -1,4 +1,4 @@
-/** The service's port. */
+/** The service's HTTP API. */
 @NullMarked
 package org.haarbiter.member.api;
 

@@ -1,6 +1,6 @@
 package org.haarbiter.member.concurrent;
 
-/** Makes threads that keep no process from ending. */
+/** Creates daemon threads. */
 public final class DaemonThreads {
     private DaemonThreads() {}
 

@@ -4,16 +4,16 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An account of a platform. It belongs to at most one member.
+ * An account on a platform. It belongs to at most one member.
  *
  * @param platform 1 to 20 lower-case letters, digits or hyphens
- * @param name as the platform has it: 1 to 100 characters without blanks and slashes; {@code Anna} and {@code anna} are two
+ * @param name the case-sensitive name on the platform: 1 to 100 characters without whitespace or slashes
  */
 public record Account(String platform, String name) {
     private static final Pattern PLATFORM = Pattern.compile("[a-z0-9][a-z0-9-]{0,19}");
     private static final Pattern NAME = Pattern.compile("[^\\s\\p{Cntrl}/]{1,100}");
 
-    /** The mistake in the platform or the name, as a sentence for the sender; null if there is none. */
+    /** Returns the client-facing error for an invalid platform or name; null if both are valid. */
     public static @Nullable String validationError(String platform, String name) {
         return !PLATFORM.matcher(platform).matches()
                 ? "platform: '" + platform + "' (must be 1 to 20 lower-case letters, digits or '-')"
@@ -22,7 +22,7 @@ public record Account(String platform, String name) {
                         : null;
     }
 
-    /** The key by which the account's shard is found. */
+    /** The account's shard key. */
     String key() {
         return platform + ":" + name;
     }

@@ -4,33 +4,33 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Binds accounts to members, so that no account ever has two members, whatever dies in between. A row in the account's shard
- * reserves the account. The member's shard decides, in one transaction that uses up the request's token. The reservation of a dead
- * request is taken back only after its token was voided in the member's shard. So a late decision finds the token void.
+ * Binds accounts to members so that no account ever has two members, regardless of crashes. A row in the account's
+ * shard reserves the account. The member's shard then decides, in one transaction that consumes the request's token. An
+ * abandoned reservation is released only after its token is voided in the member's shard, so a late decision fails.
  *
- * <p>Each call may be repeated with the same token, after any failure. For any thread.
+ * <p>After any failure, a call may be retried with the same token. Thread-safe.
  */
 public final class Bindings {
     /** The result of a request. */
     public enum Result {
-        /** The account is the member's. */
+        /** The account is bound to the member. */
         BOUND,
-        /** The account isn't the member's, or not any more. */
+        /** The account is not, or no longer, bound to the member. */
         FREE,
-        /** Another member has the account, or a request for it is under way. */
+        /** Another member has the account, or a request for it is in progress. */
         HELD,
         /** The member has another account of the platform. */
         PLATFORM_TAKEN,
         /** There is no such member. */
         NO_MEMBER,
-        /** The token was used up before; another one may do. */
+        /** The token was already used; a new one may succeed. */
         VOID
     }
 
     /**
-     * An answer.
+     * The response to a request.
      *
-     * @param version the member's version, which grows with each change; 0 if nothing was changed
+     * @param version the member's version, which increases with each change; 0 if nothing changed
      */
     public record BindResponse(Result result, long version) {}
 
@@ -38,7 +38,7 @@ public final class Bindings {
     public enum TokenState {
         /** The token bound the account, which is still bound. */
         BOUND,
-        /** The token is used up. */
+        /** The token is consumed. */
         USED
     }
 
@@ -46,43 +46,50 @@ public final class Bindings {
     public record Owner(long member, String token, boolean settled) {}
 
     /**
-     * The result of taking an account from a member.
+     * The result of unbinding an account.
      *
-     * @param token the token by which the account's shard may still know the member; null if that shard has heard of the unbinding
+     * @param token the token under which the account's shard may still record the member; null if that shard has
+     *     recorded the unbinding
      */
     public record UnbindResponse(
             BindResponse response, @Nullable String token) {}
 
     /** The steps of a request; each is one transaction of one shard. */
     public interface Steps {
-        /** Account's shard: reserves the account if nobody has it; returns its present owner. */
+        /** Account's shard: reserves the account if it has no owner; returns its current owner. */
         Owner reserve(Account account, long member, String token) throws ShardException;
 
         /** Account's shard: the account's owner; null if there is none. */
         @Nullable
         Owner owner(Account account) throws ShardException;
 
-        /** Account's shard: this member's reservation by this token becomes final. */
+        /** Account's shard: confirms this member's reservation with this token. */
         void confirm(Account account, long member, String token) throws ShardException;
 
-        /** Account's shard: this member's row of this token goes. */
+        /** Account's shard: deletes this member's row with this token. */
         void release(Account account, long member, String token) throws ShardException;
 
-        /** Member's shard: binds the account, and uses up the token. If the token has bound the account before, that counts as done. */
+        /**
+         * Member's shard: binds the account and consumes the token. Succeeds if the token has already bound the
+         * account.
+         */
         BindResponse bind(long member, Account account, String token) throws ShardException;
 
         /**
-         * Member's shard: takes the account from the member, ends the token that bound it, and notes that the account's shard must be
-         * told.
+         * Member's shard: unbinds the account, invalidates the token that bound it, and records that the account's
+         * shard must be updated.
          *
-         * @param key the key of this request; once it is used up, a repetition doesn't remove a later binding
+         * @param key the idempotency key; once it is consumed, a retry does not remove a later binding
          */
         UnbindResponse unbind(long member, Account account, String key) throws ShardException;
 
-        /** Member's shard: notes that the account's shard knows this token is over. The member becomes a former member of the account. */
+        /**
+         * Member's shard: records that the account's shard has released this token. The member becomes a former member
+         * of the account.
+         */
         void markReleased(long member, Account account, String token) throws ShardException;
 
-        /** Member's shard: tells whether this token has bound the account. An unused token is void from now on. */
+        /** Member's shard: returns whether this token has bound the account, and voids it if it is unused. */
         TokenState resolveToken(long member, Account account, String token) throws ShardException;
 
         /** Member's shard: {@link Result#BOUND} or {@link Result#FREE}. */
@@ -93,9 +100,10 @@ public final class Bindings {
     private final BiConsumer<Account, ShardException> onUnfinished;
 
     /**
-     * Creates the bindings over these steps.
+     * Creates the bindings on top of these steps.
      *
-     * @param onUnfinished is told of decisions that couldn't be written to every shard; {@link #settle} does that later
+     * @param onUnfinished called for decisions that could not be written to every shard; {@link #settle} completes them
+     *     later
      */
     public Bindings(Steps steps, BiConsumer<Account, ShardException> onUnfinished) {
         this.steps = steps;
@@ -106,7 +114,7 @@ public final class Bindings {
     public BindResponse bind(long member, Account account, String token) throws ShardException {
         Owner owner = steps.reserve(account, member, token);
         if (owner.token().equals(token) && owner.member() != member) {
-            // One key for two members: both would find it theirs.
+            // The key was used for another member; both would consider the account theirs.
             return new BindResponse(Result.VOID, 0);
         }
         if (!owner.token().equals(token)) {
@@ -115,7 +123,7 @@ public final class Bindings {
             if (current.result() != Result.BOUND) {
                 return new BindResponse(Result.HELD, 0);
             }
-            // Its key is used up, too: a late repetition mustn't bind what was taken away since.
+            // Consume this key too, so that a late retry cannot rebind an account that was unbound since.
             TokenState unused = steps.resolveToken(member, account, token);
             return current;
         }
@@ -132,7 +140,9 @@ public final class Bindings {
         return response;
     }
 
-    /** Takes an account from a member. Does nothing if the member no longer has the account, or if this key has taken it before. */
+    /**
+     * Unbinds an account. Does nothing if the member no longer has it, or if this key was already used to unbind it.
+     */
     public BindResponse unbind(long member, Account account, String key) throws ShardException {
         UnbindResponse unbound = steps.unbind(member, account, key);
         if (unbound.token() != null) {
@@ -145,7 +155,7 @@ public final class Bindings {
         return unbound.response();
     }
 
-    /** Tells the account's shard that a member has given the account up. */
+    /** Records an unbinding in the account's shard. */
     public void releaseAccount(long member, Account account, String token) throws ShardException {
         steps.release(account, member, token);
         steps.markReleased(member, account, token);
@@ -157,7 +167,10 @@ public final class Bindings {
         return owner != null && steps.lookup(owner.member(), account).result() == Result.BOUND ? owner.member() : null;
     }
 
-    /** Ends any unfinished request for an account, as the member's shard decides. A request that is under way finds its token void. */
+    /**
+     * Resolves any unfinished request for an account according to the member's shard. A request in progress finds its
+     * token voided.
+     */
     public void settle(Account account) throws ShardException {
         Owner owner = steps.owner(account);
         if (owner == null) {

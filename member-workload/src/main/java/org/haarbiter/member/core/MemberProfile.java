@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * A member with its bound accounts.
  *
- * @param version grows by one with each change, so that two copies can be told apart: the one with the greater version is newer
+ * @param version incremented with each change, so the higher version is the newer one
  */
 public record MemberProfile(long id, long version, List<Account> accounts) {
     /** Copies the list. */

@@ -1,10 +1,10 @@
 package org.haarbiter.member.core;
 
 /**
- * A schema of a group of servers.
+ * A schema in a database group.
  *
- * @param group as the settings call it
- * @param schema its name on the server
+ * @param group the group name in the settings
+ * @param schema the schema name on the server
  */
 public record Shard(String group, String schema) {
     @Override

@@ -2,7 +2,7 @@ package org.haarbiter.member.core;
 
 import org.jspecify.annotations.Nullable;
 
-/** A shard has given no answer. */
+/** A shard did not respond. */
 public final class ShardException extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -12,7 +12,7 @@ public final class ShardException extends Exception {
     /**
      * Creates the exception for one group.
      *
-     * @param outcomeUnknown whether the request may have been carried out all the same
+     * @param outcomeUnknown whether the request may have been executed anyway
      */
     public ShardException(String group, boolean outcomeUnknown, String message, @Nullable Throwable cause) {
         super(message, cause);
@@ -20,12 +20,12 @@ public final class ShardException extends Exception {
         this.outcomeUnknown = outcomeUnknown;
     }
 
-    /** The group whose server gave no answer. */
+    /** The group that did not respond. */
     public String group() {
         return group;
     }
 
-    /** Whether the request may have been carried out all the same. Only repeating it with the same token tells. */
+    /** Whether the request may have been executed anyway. Only a retry with the same token reveals the outcome. */
     public boolean outcomeUnknown() {
         return outcomeUnknown;
     }

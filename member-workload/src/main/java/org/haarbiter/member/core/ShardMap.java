@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.zip.CRC32;
 
 /**
- * Maps each key to its shard. Keys are spread over {@value #BUCKETS} buckets, and that never changes; the settings assign the
- * buckets to shards. Immutable; for any thread.
+ * Maps each key to its shard. Keys are hashed to a fixed number of {@value #BUCKETS} buckets, which the settings assign
+ * to shards. Immutable.
  */
 public final class ShardMap {
     /** The number of buckets, however many shards there are. */

@@ -1,4 +1,4 @@
-/** The service's decisions, without IO, threads or clocks. */
+/** The service's core logic, without I/O, threads or clocks. */
 @NullMarked
 package org.haarbiter.member.core;
 

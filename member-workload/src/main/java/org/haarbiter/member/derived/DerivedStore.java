@@ -4,26 +4,26 @@ import java.util.Collection;
 import java.util.Map;
 
 /**
- * A store of members besides the shards. It also keeps its own position in the stream. So the position is never newer than the
- * contents, even after a failover that lost some of them. For any thread.
+ * A store of members derived from the shards. It also stores its own stream position, so that the position is never
+ * ahead of the contents, even after a failover that lost data. Thread-safe.
  */
 public interface DerivedStore extends ChangeSink, AutoCloseable {
     /**
-     * A copy's progress in one part of the stream.
+     * A store's progress in one partition of the stream.
      *
-     * @param position the number of the newest message that the copy holds together with all earlier ones; 0 for none
-     * @param end the number of the newest message in the queue when the queue was asked
-     * @param timestampMillis the wall clock before the queue was asked
+     * @param position the highest message number up to which the store has all messages; 0 for none
+     * @param end the number of the last message in the queue when it was queried
+     * @param timestampMillis the wall-clock time before the queue was queried
      */
     record Progress(long position, long end, long timestampMillis) {}
 
-    /** The copy's entries for these members; members that it lacks are left out. */
+    /** The stored documents of these members; missing members are omitted. */
     Map<String, MemberDocument> documents(Collection<String> members) throws DerivedStoreException;
 
-    /** The copy's position in each of these parts; parts that it has never read are left out. */
+    /** The store's position in each of these partitions; partitions that it has never read are omitted. */
     Map<String, Long> positions(Collection<String> partitions) throws DerivedStoreException;
 
-    /** Stores the copy's progress. Further progress that another writer has stored stays. */
+    /** Saves the store's progress, unless another writer has saved a later position. */
     void checkpoint(Map<String, Progress> partitions) throws DerivedStoreException;
 
     @Override

@@ -1,15 +1,15 @@
 package org.haarbiter.member.derived;
 
-/** A copy, the stream or search has given no answer, or rests since it gave none a moment ago. */
+/** A derived store, the stream or search did not respond, or is in back-off after a recent failure. */
 public final class DerivedStoreException extends Exception {
     private static final long serialVersionUID = 1;
 
-    /** Creates the exception with a message that names the silent party, and with the cause. */
+    /** Creates the exception with a message that identifies the unresponsive system, and the cause. */
     public DerivedStoreException(String message, Throwable cause) {
         super(message, cause);
     }
 
-    /** Creates the exception with a message that names the silent party. */
+    /** Creates the exception with a message that identifies the unresponsive system. */
     public DerivedStoreException(String message) {
         super(message);
     }

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** All centres' caches, of which one is near, and all search clusters. For any thread. */
+/** The caches of all sites, one of which is local, and all search clusters. Thread-safe. */
 public final class DerivedStores implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DerivedStores.class);
 
@@ -18,7 +18,7 @@ public final class DerivedStores implements AutoCloseable {
     private final Map<String, RedisCache> caches = new TreeMap<>();
     private final @Nullable RedisCache localCache;
 
-    /** Creates the copies; opens no connection yet. */
+    /** Creates the stores without connecting. */
     public DerivedStores(MemberSettings settings) {
         settings.stores()
                 .caches()
@@ -33,17 +33,17 @@ public final class DerivedStores implements AutoCloseable {
         localCache = caches.get(MemberSettings.cacheName(settings.stores().centre()));
     }
 
-    /** All copies, by the names that people see. */
+    /** All stores by display name. */
     public Map<String, DerivedStore> all() {
         return Collections.unmodifiableMap(byName);
     }
 
-    /** The copies that are caches. */
+    /** The stores that are caches. */
     public Map<String, RedisCache> caches() {
         return Collections.unmodifiableMap(caches);
     }
 
-    /** The near cache's entry for a member; null if the cache has none, or gives no answer. */
+    /** The local cache's document for a member; null on a miss or if the cache does not respond. */
     public @Nullable MemberDocument getLocal(String member) {
         try {
             return localCache == null ? null : localCache.get(member);
@@ -53,14 +53,14 @@ public final class DerivedStores implements AutoCloseable {
         }
     }
 
-    /** Puts these members into the near cache, if it answers. */
+    /** Writes these members to the local cache, best effort. */
     public void fillLocal(List<MemberDocument> members) {
         if (localCache != null) {
             offer(localCache, members);
         }
     }
 
-    /** Puts members into the outlet at once, if it answers. A caller that must be sure checks again later. */
+    /** Writes members to the sink, best effort. A caller that needs certainty verifies later. */
     public static void offer(ChangeSink sink, Collection<MemberDocument> members) {
         try {
             sink.put(members);

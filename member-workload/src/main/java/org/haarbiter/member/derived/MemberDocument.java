@@ -6,17 +6,17 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import org.haarbiter.member.core.MemberProfile;
 
 /**
- * A member as copies keep it, and as the stream carries it. An entry holds the whole member. So it does no harm if an entry comes
- * twice, late, or not at all before the next.
+ * A member as stored in derived stores and sent on the stream. A document contains the whole member, so duplicate, late
+ * or superseded documents are harmless.
  *
- * @param id the member's number
- * @param version the member's version; of two entries, the one with the greater version is newer
- * @param body JSON, as the service answers it
+ * @param id the member ID
+ * @param version the member's version; the higher version is the newer one
+ * @param body the JSON that the service returns
  */
 public record MemberDocument(String id, long version, String body) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** The entry for a member. */
+    /** The document for a member. */
     public static MemberDocument of(MemberProfile member) {
         String id = Long.toString(member.id());
         ObjectNode body = JSON.createObjectNode().put("member", id);

@@ -21,8 +21,8 @@ import redis.clients.jedis.Response;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * One centre's Redis, wherever its primary is. Each entry has the member's version. All entries are written by one script, which
- * refuses versions older than the stored one. So it doesn't matter who writes, how late, and how often. For any thread.
+ * One site's Redis cache, accessed through its current primary. All writes use a script that rejects versions older
+ * than the stored one, so concurrent, late and repeated writes are harmless. Thread-safe.
  */
 public final class RedisCache implements DerivedStore {
     private static final String PUT_SCRIPT = """
@@ -36,10 +36,10 @@ public final class RedisCache implements DerivedStore {
     private static final int RESPONSE_TIMEOUT_MILLIS = 100;
     private static final int MAX_CONNECTIONS = 16;
 
-    /** The pause after a failed call. So a cache that hangs costs a request its timeout only once in a while. */
+    /** The back-off after a failed call, so that only an occasional request waits for a hung cache to time out. */
     private static final long BACKOFF_NANOS = 500_000_000;
 
-    /** The pause after a failed attempt to connect: longer than it takes to find all Sentinel ports silent. */
+    /** The back-off after a failed connect; longer than it takes for all Sentinel ports to time out. */
     private static final long CONNECT_BACKOFF_NANOS = 5_000_000_000L;
 
     private final MemberSettings.Cache settings;
@@ -107,7 +107,7 @@ public final class RedisCache implements DerivedStore {
         return "read:" + partition;
     }
 
-    /** The cache's entry for a member; null if it has none. */
+    /** The cached document of a member; null on a miss. */
     @Nullable
     MemberDocument get(String member) throws DerivedStoreException {
         return toDocument(member, execute(redis -> redis.hmget(key(member), "v", "d")));
@@ -122,7 +122,7 @@ public final class RedisCache implements DerivedStore {
         return fetchAll(members, (pipeline, member) -> pipeline.hmget(key(member), "v", "d"), RedisCache::toDocument);
     }
 
-    /** Always false: the cache holds only members that somebody has read, for an hour. */
+    /** Always false: the cache holds only members that were read, for an hour. */
     @Override
     public boolean needsAllMembers() {
         return false;
@@ -140,7 +140,7 @@ public final class RedisCache implements DerivedStore {
                             List.of(Long.toString(document.version()), document.body(), TTL_MILLIS)));
                 }
                 pipeline.sync();
-                // Where one was refused, this says so.
+                // Throws if any write was rejected.
                 responses.forEach(Response::get);
             }
             return members;
@@ -174,7 +174,7 @@ public final class RedisCache implements DerivedStore {
     }
 
     private interface ReplyParser<A, T> {
-        /** Converts an answer to a value; null if the value isn't there. */
+        /** Converts a reply to a value; null if the value is absent. */
         @Nullable
         T parse(String name, A response);
     }
@@ -200,7 +200,7 @@ public final class RedisCache implements DerivedStore {
         });
     }
 
-    /** The address of the cache's primary. A new primary may lack the last writes. */
+    /** The address of the cache's primary. A new primary may be missing the last writes. */
     public String primary() throws DerivedStoreException {
         return execute(redis -> String.valueOf(redis.getCurrentMaster()));
     }

@@ -19,12 +19,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One Elasticsearch or OpenSearch cluster. A document has the version of its source, and the cluster refuses older versions. The
- * cluster's position in the stream is stored where the arbiter's agents look for it ({@code docs/elasticsearch.md}). For any
- * thread.
+ * One Elasticsearch or OpenSearch cluster. Documents use external versioning, so the cluster rejects older versions.
+ * The stream position is stored where the arbiter's agents read it ({@code docs/elasticsearch.md}). Thread-safe.
  */
 public final class SearchCluster implements DerivedStore {
-    /** The index in which agents look for checkpoints, unless their settings say otherwise. */
+    /** The default index from which agents read checkpoints. */
     private static final String CHECKPOINT_INDEX = "ha-checkpoint";
 
     private static final Logger LOG = LoggerFactory.getLogger(SearchCluster.class);
@@ -32,7 +31,7 @@ public final class SearchCluster implements DerivedStore {
     private static final String CHECKPOINT_INDEX_BODY = """
             {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-all"}, "mappings": {"dynamic": false}}""";
 
-    /** Errors of the document itself. A closed index, or an alias that takes no writes, answers with the same status. */
+    /** Errors in the document itself. A closed index or a read-only alias returns the same status. */
     private static final Set<String> PARSE_ERRORS = Set.of("document_parsing_exception", "mapper_parsing_exception");
 
     /** The error text for a request in which one document has no body, or too long a key. */
@@ -46,7 +45,7 @@ public final class SearchCluster implements DerivedStore {
     private static final int BAD_DOCUMENT = 400;
     private static final int SERVER_ERROR = 500;
 
-    /** The pause after a failed call. So a cluster that hangs costs a caller its timeout only once in a while. */
+    /** The back-off after a failed call, so that only an occasional caller waits for a hung cluster to time out. */
     private static final long BACKOFF_NANOS = 1_000_000_000;
 
     private final String index;
@@ -56,10 +55,9 @@ public final class SearchCluster implements DerivedStore {
     private volatile long backoffUntilNanos = System.nanoTime();
 
     /**
-     * Creates the cluster's client; opens no connection yet.
+     * Creates the cluster's client without connecting.
      *
-     * @param index the index that takes the documents, or an alias of it that stays open when the arbiter closes the cluster to
-     *     clients
+     * @param index the target index, or an alias of it that stays writable when the arbiter fences the cluster
      */
     public SearchCluster(String index, MemberSettings.Cluster settings) {
         this.index = index;
@@ -76,7 +74,7 @@ public final class SearchCluster implements DerivedStore {
                 settings.ca());
     }
 
-    /** Asks the node that answered last, then the others. */
+    /** Tries the node that responded last, then the others. */
     private JsonNode request(String method, String path, String body) throws DerivedStoreException {
         if (System.nanoTime() - backoffUntilNanos < 0) {
             throw new DerivedStoreException("cluster " + nodes + " gave no answer a moment ago");
@@ -112,7 +110,7 @@ public final class SearchCluster implements DerivedStore {
                 .put("_id", id)
                 .put("version", version)
                 .put("version_type", "external_gte");
-        // In JSON a line break is a blank; here it would begin another action.
+        // A line break is whitespace in JSON, but would start another action in a bulk request.
         lines.append(action)
                 .append('\n')
                 .append(body.replace('\n', ' ').replace('\r', ' '))
@@ -126,7 +124,7 @@ public final class SearchCluster implements DerivedStore {
             int status = result.path("status").asInt();
             if (status == BAD_DOCUMENT
                     && PARSE_ERRORS.contains(result.path("error").path("type").asText())) {
-                // It would be refused for ever, and all behind it would wait.
+                // Retrying would fail forever and block all later documents.
                 LOG.error(
                         "cluster {} refuses document {} of {}, which is left out: {}",
                         nodes,
@@ -135,7 +133,7 @@ public final class SearchCluster implements DerivedStore {
                         result.path("error").path("reason").asText());
                 continue;
             }
-            // Something newer is there.
+            // A conflict means that a newer version is stored.
             if (status >= MIN_ERROR_STATUS && status != CONFLICT) {
                 throw new DerivedStoreException("cluster " + nodes + " refuses a document of "
                         + result.path("_index").asText() + ": "
@@ -162,7 +160,7 @@ public final class SearchCluster implements DerivedStore {
                     || !String.valueOf(cause.getMessage()).contains(VALIDATION_FAILED)) {
                 throw e;
             }
-            // One of them spoils them all, such as one with a key of more than 512 bytes.
+            // One invalid document, such as one with a key over 512 bytes, fails the whole batch.
             if (batch.size() == 1) {
                 LOG.error(
                         "cluster {} can't take document {}, which is left out",
@@ -255,11 +253,11 @@ public final class SearchCluster implements DerivedStore {
     }
 
     /**
-     * Creates the members' index and the checkpoints' index if they are missing.
+     * Creates the member and checkpoint indices if they are missing.
      *
-     * @param alias the alias by which clients would write; closed, so that the arbiter can open one cluster
-     * @param shards the number of shards of the index, 1 or more
-     * @param shardsPerNode the most shards and replica shards on one node; -1 for any number
+     * @param alias the clients' write alias; created read-only, so that the arbiter can enable writes on one cluster
+     * @param shards the number of index shards, 1 or more
+     * @param shardsPerNode the maximum number of shards and replica shards per node; -1 for no limit
      */
     public void create(String alias, int shards, int shardsPerNode) throws DerivedStoreException {
         ensureIndex(index, """
@@ -288,7 +286,7 @@ public final class SearchCluster implements DerivedStore {
         try {
             JsonNode unused = request("PUT", "/" + name + "?wait_for_active_shards=0", body);
         } catch (DerivedStoreException e) {
-            // Somebody else was quicker.
+            // Another process may have created it first.
             if (!(e.getCause() instanceof HttpClientException cause)
                     || cause.status() != ALREADY_EXISTS
                     || !String.valueOf(e.getMessage()).contains("already exists")) {

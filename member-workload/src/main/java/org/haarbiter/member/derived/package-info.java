@@ -1,4 +1,4 @@
-/** Members besides the shards: a cache in each centre, and search clusters. */
+/** Stores derived from the shards: a cache in each site, and search clusters. */
 @NullMarked
 package org.haarbiter.member.derived;
 

@@ -19,8 +19,8 @@ import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 
 /**
- * Resolves names to their current addresses. Nothing is cached: the caller is about to connect, and a failover may change a
- * group's address at any moment. For any thread.
+ * Resolves names to their current addresses. Nothing is cached, because a failover may change a group's address at any
+ * moment. Thread-safe.
  */
 public final class DnsResolver {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|[0-9a-fA-F]*:.*");
@@ -28,14 +28,17 @@ public final class DnsResolver {
 
     private final List<SimpleResolver> servers = new ArrayList<>();
 
-    /** The index of the server that answered last. It is asked first: a silent server would hold up each new connection. */
+    /**
+     * The server that responded last. It is queried first, because an unresponsive one would delay every new
+     * connection.
+     */
     private volatile int lastResponsive;
 
     /**
      * Creates the resolver.
      *
-     * @param servers the DNS servers to ask, starting with the first, later with the one that answered last. Empty for the system's
-     *     resolver, which may cache names for some time
+     * @param servers the DNS servers, tried from the one that responded last, initially the first. Empty for the system
+     *     resolver, which may cache
      */
     public DnsResolver(List<HostPort> servers) {
         for (HostPort server : servers) {
@@ -50,7 +53,7 @@ public final class DnsResolver {
         }
     }
 
-    /** The address that a name leads to now. */
+    /** Returns the name's current address. */
     public String resolve(String name) throws IOException {
         if (ADDRESS.matcher(name).matches()) {
             return name;

@@ -12,34 +12,37 @@ import org.haarbiter.member.store.AuditStore.FormerMembers;
 import org.haarbiter.member.store.BindingRow;
 import org.haarbiter.member.store.ShardStore;
 
-/** Finds cases that break no rule but still need an operator's attention. An audit only reports them. For any thread. */
+/**
+ * Finds anomalies, which violate no invariant but need an operator's attention. An audit only reports them.
+ * Thread-safe.
+ */
 public final class AnomalyReport {
     private static final int PAGE_SIZE = 1_000;
 
     /** The age at which a reservation is reported. Each instance of the service normally ends a reservation after some seconds. */
     private static final int STALE_RESERVATION_SECONDS = 3_600;
 
-    /** The kinds of remarks. */
+    /** The kinds of anomalies. */
     public enum Kind {
         /** A member has more accounts than {@code audit.max-accounts}. */
         TOO_MANY_ACCOUNTS,
-        /** More members than {@code audit.max-former-members} have given an account up. */
+        /** More than {@code audit.max-former-members} members have unbound an account. */
         FREQUENT_REBINDING,
-        /** An account has been reserved for an hour, so that nobody can bind it. */
+        /** An account has been reserved for an hour, so no member can bind it. */
         STALE_RESERVATION;
 
-        /** The kind's name, as people read it. */
+        /** The display name. */
         public String label() {
             return SettingsSection.kebab(this);
         }
     }
 
     /**
-     * One report.
+     * One anomaly.
      *
-     * @param account the account; for a member with many accounts, one of them
-     * @param member the member; for an account that changes hands, one of its former members
-     * @param message the report for people
+     * @param account the account; for a member with too many accounts, one of them
+     * @param member the member; for a frequently rebound account, one of its former members
+     * @param message a human-readable description
      */
     public record Anomaly(Kind kind, Account account, long member, String message) {}
 
@@ -52,7 +55,10 @@ public final class AnomalyReport {
         this.shards = shards;
     }
 
-    /** The current remarks. The search ends with the shard in which their number reaches {@value ConsistencyAudit#MAX_FINDINGS}. */
+    /**
+     * Finds the current anomalies. Stops after the shard in which their number reaches {@value
+     * ConsistencyAudit#MAX_FINDINGS}.
+     */
     public List<Anomaly> find() throws ShardException {
         List<Anomaly> anomalies = new ArrayList<>();
         for (Shard shard : settings.shards().shards()) {
@@ -82,7 +88,7 @@ public final class AnomalyReport {
         return anomalies;
     }
 
-    /** Writes the remarks into the table {@code finding}, and drops former members that are too old to be reported. */
+    /** Writes the anomalies to the table {@code finding}, and purges former members that are too old to report. */
     public void record(List<Anomaly> anomalies) throws ShardException {
         for (Anomaly item : anomalies) {
             shards.audit().recordFinding(item.kind().label(), item.account(), item.member(), false, item.message());

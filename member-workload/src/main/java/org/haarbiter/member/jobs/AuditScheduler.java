@@ -29,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Audits all shards and copies from time to time, and mends the faults that the members' shards can decide. One instance of the
- * service audits for all; when it dies, another instance goes on within half a minute. One thread, its own.
+ * Periodically audits all shards and derived stores, and repairs what the members' shards can resolve. One service
+ * instance audits for all; if it dies, another takes over within 30 seconds. Runs on its own thread.
  */
 public final class AuditScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuditScheduler.class);
@@ -60,25 +60,25 @@ public final class AuditScheduler implements AutoCloseable {
                 .execute((instance, context) -> run());
         ShardStore.MetadataShard home = shards.metadataShard();
         this.dataSource = home.source();
-        // Its own beats are rare: a dead instance would be noticed after half an hour.
+        // With the default heartbeat interval, detecting a dead instance would take half an hour.
         this.scheduler = Scheduler.create(dataSource)
                 .startTasks(task)
                 .tableName(home.schema() + ".job")
-                // It would ask the server what it is, and take it for another where that doesn't answer at once.
+                // Autodetection would pick the wrong database type if the server does not respond immediately.
                 .jdbcCustomization(new MySQL8JdbcCustomization(false))
-                // Its own name is the host's: two instances there would look like one.
+                // The default is the host name, which two instances on one host would share.
                 .schedulerName(new SchedulerName.Fixed(UUID.randomUUID().toString()))
                 .threads(1)
                 .pollingInterval(HEARTBEAT_INTERVAL)
                 .heartbeatInterval(HEARTBEAT_INTERVAL)
                 .missedHeartbeatsLimit(4)
-                // An audit that is broken off is begun again by another instance.
+                // Another instance restarts an interrupted audit.
                 .shutdownMaxWait(Duration.ofSeconds(1))
                 .registerShutdownHook()
                 .build();
     }
 
-    /** Starts the audits, once the first group answers. The scheduler writes down its tasks only when it starts. */
+    /** Starts the audits once the first group responds, because the scheduler registers its tasks only at startup. */
     public void start() {
         starter.start();
     }
@@ -93,7 +93,7 @@ public final class AuditScheduler implements AutoCloseable {
         scheduler.start();
     }
 
-    /** Whether the first group answers. Leaves a connection in the pool, so that the scheduler finds one. */
+    /** Whether the first group responds. Leaves a connection in the pool for the scheduler. */
     private boolean isReachable() {
         try (Connection connection = dataSource.getConnection()) {
             return connection.isValid(1);
@@ -132,8 +132,8 @@ public final class AuditScheduler implements AutoCloseable {
             }
             anomalies.forEach(item -> unresolved.merge(item.kind().label(), 1, Integer::sum));
             unresolved.forEach((kind, count) -> FINDINGS.labels(kind).set(count));
-            // Last, so that a copy which is down doesn't keep the accounts from being looked at.
-            // A request that is under way looks the same; to put the newest version again harms nobody.
+            // Last, so that an unavailable derived store does not block the account audit. Requests in progress also
+            // look stale, but rewriting the latest version is harmless.
             AtomicInteger stale = new AtomicInteger();
             audit.findStale(item -> {
                 audit.repair(item);
@@ -145,7 +145,7 @@ public final class AuditScheduler implements AutoCloseable {
                     stale.get(),
                     unresolved);
         } catch (ShardException | DerivedStoreException e) {
-            // The scheduler says it, counts it, and begins again at the next time.
+            // The scheduler logs and counts the failure, and retries later.
             throw new IllegalStateException("the audit ends early: " + e.getMessage(), e);
         }
     }

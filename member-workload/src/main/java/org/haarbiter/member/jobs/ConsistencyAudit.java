@@ -29,41 +29,41 @@ import org.jspecify.annotations.Nullable;
 public final class ConsistencyAudit {
     private static final int PAGE_SIZE = 1_000;
 
-    /** The number of members that are read at once with their accounts: so many fit into one answer of a search cluster. */
+    /** The number of members read per batch; this many fit into one search cluster response. */
     private static final int MEMBER_PAGE_SIZE = 200;
 
     /** The time between two checks. By then a request has ended, or the service has finished the work that the request began. */
     public static final int RECHECK_DELAY_SECONDS = 15;
 
-    /** The most accounts in memory, of all shards together. */
+    /** The maximum number of accounts in memory, across all shards. */
     private static final int MAX_PENDING = 50_000;
 
-    /** The most findings of one audit, which ends there. Once these are mended, the next audit finds the rest. */
+    /** An audit stops at this many findings. Once they are repaired, the next audit finds the rest. */
     public static final int MAX_FINDINGS = 10_000;
 
-    /** The kinds of faults. */
+    /** The kinds of inconsistency. */
     public enum Kind {
-        /** The account's shard names another member as the owner: two members may believe that the account is theirs. */
+        /** The account's shard records a different owner, so two members may be bound to the account. */
         DUPLICATE_BINDING,
-        /** The account's shard knows no owner: the account could be given away. */
+        /** The account's shard records no owner, so another member could bind the account. */
         MISSING_OWNER,
-        /** The account is kept for a member who doesn't have it. */
+        /** The recorded owner is not bound to the account. */
         ORPHANED_OWNER;
 
-        /** The kind's name, as people read it. */
+        /** The display name. */
         public String label() {
             return SettingsSection.kebab(this);
         }
     }
 
-    /** One account that isn't as it should be. */
+    /** One inconsistent account. */
     public record Finding(Kind kind, Account account, long member) {}
 
     /**
-     * A member whose version or accounts in a copy differ from those in its shard. A request that is under way looks the same for a
-     * moment.
+     * A member whose version or accounts in a derived store differ from its shard. A request in progress briefly looks
+     * the same.
      *
-     * @param storedVersion the copy's version of the member; 0 if the copy lacks the member
+     * @param storedVersion the version in the derived store; 0 if the member is missing
      */
     public record StaleMember(String store, long member, long version, long storedVersion) {}
 
@@ -72,7 +72,7 @@ public final class ConsistencyAudit {
     private final Bindings bindings;
     private final DerivedStores stores;
 
-    /** Creates an audit of these shards and copies. */
+    /** Creates an audit of these shards and derived stores. */
     public ConsistencyAudit(MemberSettings settings, ShardStore shards, Bindings bindings, DerivedStores stores) {
         this.settings = settings;
         this.shards = shards;
@@ -80,20 +80,20 @@ public final class ConsistencyAudit {
         this.stores = stores;
     }
 
-    /** Hears of stale members, of which there may be very many. */
+    /** Receives stale members one at a time, because there may be very many. */
     public interface StaleVisitor {
-        /** Receives one stale member; returns whether the finder wants more. */
+        /** Receives one stale member; returns whether to continue. */
         boolean visit(StaleMember stale) throws ShardException, DerivedStoreException;
     }
 
-    /** The members that differ between a copy and their shard, up to {@value #MAX_FINDINGS}. */
+    /** The members that differ between a derived store and their shard, up to {@value #MAX_FINDINGS}. */
     public List<StaleMember> findStale() throws ShardException, DerivedStoreException {
         List<StaleMember> findings = new ArrayList<>();
         findStale(item -> findings.add(item) && findings.size() < MAX_FINDINGS);
         return findings;
     }
 
-    /** Hands the stale members to the finder, one after the other. */
+    /** Passes each stale member to the visitor. */
     public void findStale(StaleVisitor visitor) throws ShardException, DerivedStoreException {
         for (Shard shard :
                 stores.all().isEmpty() ? List.<Shard>of() : settings.shards().shards()) {
@@ -129,7 +129,7 @@ public final class ConsistencyAudit {
         return findings;
     }
 
-    /** Checks again, and returns whether the copy is still wrong in the same way. */
+    /** Rechecks whether the member is still stale in the same way. */
     public boolean persists(StaleMember previous) throws ShardException, DerivedStoreException {
         List<MemberProfile> member = shards.members().getAll(List.of(previous.member()));
         return !member.isEmpty()
@@ -139,7 +139,7 @@ public final class ConsistencyAudit {
                                         || current.storedVersion() > current.version()));
     }
 
-    /** Writes a member to a copy again, if the copy has an older version, or a version that the shard has lost. */
+    /** Rewrites a member to a derived store that has an older version, or a version that the shard has lost. */
     public void repair(StaleMember stale) throws ShardException, DerivedStoreException {
         if (stale.storedVersion() > stale.version()) {
             shards.members().advanceVersionPast(stale.member(), stale.storedVersion());
@@ -152,8 +152,8 @@ public final class ConsistencyAudit {
     }
 
     /**
-     * The current findings, up to {@value #MAX_FINDINGS} accounts. A request that is under way can look like a fault: see whether the finding
-     * {@link #persists(Finding) lasts}.
+     * Returns the current findings, up to {@value #MAX_FINDINGS}. A request in progress can look inconsistent, so check
+     * whether a finding {@link #persists(Finding) persists}.
      */
     public List<Finding> run() throws ShardException {
         List<Finding> findings = new ArrayList<>();
@@ -183,12 +183,12 @@ public final class ConsistencyAudit {
         return findings.size() > MAX_FINDINGS ? findings.subList(0, MAX_FINDINGS) : findings;
     }
 
-    /** Checks again, and returns whether the account is still wrong in the same way. */
+    /** Rechecks whether the account is still inconsistent in the same way. */
     public boolean persists(Finding finding) throws ShardException {
         return finding.equals(recheck(finding));
     }
 
-    /** Checks a finding's account again, and returns its present fault; null if there is none. */
+    /** Returns the current finding for the same account and member; null if they are consistent. */
     private @Nullable Finding recheck(Finding finding) throws ShardException {
         Owner owner = shards.bindings().owner(finding.account());
         boolean bound =
@@ -197,10 +197,10 @@ public final class ConsistencyAudit {
     }
 
     /**
-     * Judges one account; all checks use this method.
+     * Evaluates one account; all checks use this method.
      *
-     * @param bound whether the member has the account, by the member's shard
-     * @param owner the account's owner, by the account's shard; null for none
+     * @param bound whether the member's shard has the binding
+     * @param owner the owner in the account's shard; null for none
      */
     private static @Nullable Finding evaluate(Account account, long member, boolean bound, @Nullable Long owner) {
         boolean owns = owner != null && owner == member;
@@ -232,7 +232,10 @@ public final class ConsistencyAudit {
         List<@Nullable Finding> check(Shard shard, List<BindingRow> pairs) throws ShardException;
     }
 
-    /** Gathers the questions for each shard, so that one query covers many accounts. Each account's other half is in another shard. */
+    /**
+     * Batches lookups per shard, so that one query covers many accounts. A binding and its owner row are in different
+     * shards.
+     */
     private static final class LookupBatcher {
         private final Map<Shard, List<BindingRow>> pending = new HashMap<>();
         private final List<Finding> findings;
@@ -273,13 +276,13 @@ public final class ConsistencyAudit {
     }
 
     /**
-     * Mends a finding by the data of the members' shards, if possible, and writes it into the table {@code finding}.
+     * Repairs a finding from the members' shards if possible, and records it in the table {@code finding}.
      *
-     * @return whether the finding was mended; an account with two members is locked, and waits for an operator
+     * @return whether it was repaired; an account with two members is locked until an operator resolves it
      */
     public boolean repair(Finding finding) throws ShardException {
         boolean fixed = fix(finding);
-        // An account that changed hands during the audit looks the same, once.
+        // An account that was rebound during the audit briefly looks the same.
         if (!fixed && recheck(finding) != null) {
             shards.audit().lock(finding.account());
         }
@@ -288,9 +291,9 @@ public final class ConsistencyAudit {
     }
 
     /**
-     * Unlocks accounts that one of their two members has given up meanwhile.
+     * Unlocks accounts that one of their two members has since unbound.
      *
-     * @param findings the findings of a whole {@link #run}
+     * @param findings the findings of a complete {@link #run}
      */
     public void unlockAllExcept(List<Finding> findings) throws ShardException {
         if (findings.size() >= MAX_FINDINGS) {
@@ -314,7 +317,7 @@ public final class ConsistencyAudit {
             bindings.settle(finding.account());
             return true;
         }
-        // Of two members the other one may have given it up meanwhile.
+        // One of the two members may have unbound the account since.
         return shards.bindings().restore(finding.account(), finding.member());
     }
 }

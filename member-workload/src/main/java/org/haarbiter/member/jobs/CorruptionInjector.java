@@ -13,20 +13,20 @@ import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 
-/** Damages data as no request could, so that one sees the audit find it. One thread. */
+/** Corrupts data in ways that no request could, to test the audit. Not thread-safe. */
 public final class CorruptionInjector {
-    /** The kinds of damage. */
+    /** The kinds of corruption. */
     public enum Kind {
         /** An account gets a second member. */
         DUPLICATE_BINDING,
-        /** The account's shard forgets the account's owner. */
+        /** The account's shard has no owner for the account. */
         MISSING_OWNER,
-        /** An account is kept for a member who doesn't have it. */
+        /** The recorded owner is not bound to the account. */
         ORPHANED_OWNER,
-        /** A member changes, and no copy hears of it. */
+        /** A member changes without an update to the derived stores. */
         STALE;
 
-        /** The kind's name, as people write it. */
+        /** The name on the command line. */
         public String label() {
             return SettingsSection.kebab(this);
         }
@@ -38,7 +38,7 @@ public final class CorruptionInjector {
     private final ShardStore shards;
     private final DerivedStores stores;
 
-    /** Prepares to damage these shards and copies. */
+    /** Creates an injector for these shards and derived stores. */
     public CorruptionInjector(MemberSettings settings, ShardStore shards, DerivedStores stores) {
         this.settings = settings;
         this.shards = shards;
@@ -46,9 +46,9 @@ public final class CorruptionInjector {
     }
 
     /**
-     * Creates an account and members for the purpose, and damages them. No other accounts or members are touched.
+     * Creates a new account and members, and corrupts them. Existing data is not touched.
      *
-     * @return the damage done, as a sentence
+     * @return a description of the corruption
      */
     public String inject(Kind kind) throws ShardException {
         Account account = new Account(PLATFORM, UUID.randomUUID().toString());
@@ -77,7 +77,7 @@ public final class CorruptionInjector {
         };
     }
 
-    /** Creates a member, bypassing the outbox, which would mend stale copies. */
+    /** Creates a member, bypassing the outbox, which would repair stale derived stores. */
     private long createMember(List<Account> accounts) throws ShardException {
         long member = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
         Shard shard = settings.shards().ofMember(member);

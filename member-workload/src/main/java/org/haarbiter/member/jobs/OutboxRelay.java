@@ -34,21 +34,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells the stream or the copies of each change, and finishes the work of requests that died. Each instance of the service may do
- * so, even at the same time. For any thread.
+ * Publishes each change to the stream or the derived stores, and finishes abandoned requests. Several service instances
+ * may run it concurrently. Thread-safe.
  */
 public final class OutboxRelay implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(OutboxRelay.class);
 
     /**
-     * The longest time for a read whose result is put into a copy. A slower read may be older than the version that the upkeep
-     * checked.
+     * The maximum duration of a read whose result is written to a derived store. A slower read may be older than the
+     * version that the sweep checked.
      */
     public static final long FILL_TIMEOUT_NANOS = 5_000_000_000L;
 
     /**
-     * The age at which the upkeep handles leftover work: the fill limit above, and as much again for clocks. After a failover another
-     * server's clock counts.
+     * The age at which the sweep handles leftover work: the fill timeout, plus the same again for clock skew, because a
+     * failover changes the server clock.
      */
     private static final int OVERDUE_SECONDS = 10;
 
@@ -58,8 +58,8 @@ public final class OutboxRelay implements AutoCloseable {
     private static final int MAX_PAGES = 20;
 
     /**
-     * The period whose changes are sent again after a cache's failover. It exceeds the loss that a Redis group may have, 10 s by
-     * default; a shard's group may be away besides.
+     * The period whose changes are resent after a cache failover. It exceeds a Redis group's allowed data loss (10 s by
+     * default), with a margin for a shard outage.
      */
     private static final int RESEND_WINDOW_SECONDS = 600;
 
@@ -72,33 +72,39 @@ public final class OutboxRelay implements AutoCloseable {
     private final Bindings bindings;
     private final DerivedStores stores;
 
-    /** All outlets that may appear in the outbox, by their names there. */
+    /** All sinks, by their name in the outbox. */
     private final Map<String, ChangeSink> sinks = new TreeMap<>();
 
-    /** The outlets that are told at once. Caches are among them even if a stream leads to them, since readers notice a delay. */
+    /**
+     * The sinks that are updated immediately. Includes the caches even if there is a stream, because readers would
+     * notice a delay.
+     */
     private final List<ChangeSink> immediateSinks = new ArrayList<>();
 
     private final ScheduledThreadPoolExecutor sweeper =
             new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("outbox-sweeper", task));
 
-    /** Members that have just changed. Members that don't fit in are found in the outbox. */
+    /** Members that have just changed. On overflow, the sweep finds them in the outbox. */
     private final ArrayBlockingQueue<Long> changedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
 
-    /** Members that the near cache lacks. Members that don't fit in are missed again. */
+    /** Misses of the local cache. Overflow is dropped and causes another miss. */
     private final ArrayBlockingQueue<Long> missedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
 
     private final List<Thread> publishers = new ArrayList<>();
 
-    /** For each cache that has failed over, the shards whose last changes it may have lost. Only the turns' thread uses the map. */
+    /**
+     * For each cache that has failed over, the shards whose latest changes it may have lost. Confined to the sweeper
+     * thread.
+     */
     private final Map<String, Set<Shard>> pendingResends = new TreeMap<>();
 
-    /** The last known primary of each cache. Only the turns' thread uses the map. */
+    /** The last known primary of each cache. Confined to the sweeper thread. */
     private final Map<String, String> primaries = new TreeMap<>();
 
     /**
      * Does nothing before {@link #start}.
      *
-     * @param stream null where changes go to the copies themselves
+     * @param stream null to write changes directly to the derived stores
      */
     public OutboxRelay(
             MemberSettings settings,
@@ -120,7 +126,7 @@ public final class OutboxRelay implements AutoCloseable {
         }
     }
 
-    /** Starts the upkeep, which then runs every {@value #SWEEP_INTERVAL_SECONDS} seconds. */
+    /** Starts the publishers and the sweep, which runs every {@value #SWEEP_INTERVAL_SECONDS} seconds. */
     public void start() {
         for (int i = 0; i < PUBLISHER_THREADS && !immediateSinks.isEmpty(); i++) {
             publishers.add(DaemonThreads.create(
@@ -137,14 +143,14 @@ public final class OutboxRelay implements AutoCloseable {
                 this::sweep, SWEEP_INTERVAL_SECONDS, SWEEP_INTERVAL_SECONDS, TimeUnit.SECONDS);
     }
 
-    /** Tells the outlets of a member that has just changed, in parallel with the request that changed it. */
+    /** Asynchronously publishes a changed member to the sinks. */
     public void onChanged(long member) {
         boolean unused = changedMembers.offer(member);
     }
 
     /**
-     * Notes that the near cache lacked a member, and a replica has answered. The cache gets the primary's version: a replica's lag has
-     * no bound, and its version could stay for an hour.
+     * Records a local cache miss that a replica served. The cache is filled from the primary, because replica lag is
+     * unbounded and a stale version could stay cached for an hour.
      */
     public void onCacheMiss(long member) {
         boolean unused =
@@ -156,7 +162,7 @@ public final class OutboxRelay implements AutoCloseable {
             try {
                 Set<Long> batch = new LinkedHashSet<>(List.of(members.take()));
                 int unused = members.drainTo(batch, PUBLISH_BATCH_SIZE);
-                // One shard that fails over doesn't keep the others' changes back.
+                // Publish per shard, so that a failover of one does not block the others' changes.
                 batch.stream()
                         .collect(Collectors.groupingBy(settings.shards()::ofMember))
                         .forEach((shard, shardMembers) -> publish(shard, shardMembers, sink));
@@ -190,7 +196,7 @@ public final class OutboxRelay implements AutoCloseable {
         Set<String> unreachableGroups = new HashSet<>();
         stores.caches().forEach(this::detectFailover);
         for (Shard shard : settings.shards().shards()) {
-            // The others aren't held up by a group that fails over.
+            // A group that is failing over must not delay the others.
             if (unreachableGroups.contains(shard.group())) {
                 continue;
             }
@@ -219,8 +225,8 @@ public final class OutboxRelay implements AutoCloseable {
     }
 
     /**
-     * Pauses between shards. However many shards there are, their upkeep takes at most a fifth of one connection's time, and no
-     * request waits for it.
+     * Pauses between shards, so that the sweep uses at most a fifth of one connection's time and delays no request,
+     * regardless of the number of shards.
      */
     private static void throttle(long elapsedNanos) {
         LockSupport.parkNanos(Math.min(MAX_PAUSE_NANOS, 4 * elapsedNanos));
@@ -261,8 +267,8 @@ public final class OutboxRelay implements AutoCloseable {
     }
 
     /**
-     * Finishes dead requests. Each needs a second shard, whose group may be away. Such a group is asked once, and the other requests
-     * don't wait for it.
+     * Finishes abandoned requests. Each needs a second shard, whose group may be unavailable. Such a group is tried
+     * only once, so that it does not delay the other requests.
      */
     private static void finishAll(
             PageReader pages, Function<BindingRow, Shard> otherShard, Finisher finisher, Set<String> unreachableGroups)
@@ -290,7 +296,7 @@ public final class OutboxRelay implements AutoCloseable {
     private void drainOutbox(Shard shard, String name, ChangeSink sink) throws ShardException {
         List<MemberVersion> pending = shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
         try {
-            // A copy that was emptied gets everything, and meanwhile others have their turn.
+            // Limit the pages, so that the backfill of an emptied store does not starve other sinks.
             for (int page = 0; page < MAX_PAGES && !pending.isEmpty(); page++) {
                 Map<String, Long> sinkVersions = sink.versions(
                         pending.stream().map(row -> Long.toString(row.member())).toList());
@@ -315,8 +321,8 @@ public final class OutboxRelay implements AutoCloseable {
     }
 
     /**
-     * Checks whether a cache has failed over. A new Redis primary may lack the old primary's last writes; this service may have been
-     * away meanwhile.
+     * Checks whether a cache has failed over. A new Redis primary may be missing the last writes, and the failover may
+     * have happened while this service was down.
      */
     private void detectFailover(String name, RedisCache cache) {
         try {

@@ -1,4 +1,4 @@
-/** The jobs that run beside requests. */
+/** Background jobs. */
 @NullMarked
 package org.haarbiter.member.jobs;
 

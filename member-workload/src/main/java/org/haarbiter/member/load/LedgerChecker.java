@@ -23,18 +23,21 @@ import org.haarbiter.member.jobs.ConsistencyAudit.Kind;
 import org.haarbiter.member.store.ShardStore;
 
 /**
- * The verdict on whether all answers to clients were true, judged by the shards themselves.
+ * The result of checking all responses to clients against the shards.
  *
- * @param acknowledged bindings that clients were told of
- * @param lost acknowledged bindings that are missing, though nobody took them away
- * @param resurrected accounts that were taken from a member, who has them again
- * @param rejectedButBound accounts that a member has although the binding was refused
- * @param versionRegressions members whose version went back: between two answers, or in the shard against the acknowledged version
- * @param duplicateBindings accounts that two members may believe to be theirs
- * @param unsettled accounts of which the two shards say different things
- * @param unknown requests whose result no client ever heard; if nothing is unsettled, they are done in full or not at all
+ * @param acknowledged bindings that were acknowledged to clients
+ * @param lost acknowledged bindings that are missing although they were never unbound
+ * @param resurrected accounts that were unbound but are bound to the same member again
+ * @param rejectedButBound accounts that are bound although the request was rejected
+ * @param versionRegressions members whose version decreased between two responses, or is lower in the shard than
+ *     acknowledged
+ * @param duplicateBindings accounts that may be bound to two members
+ * @param unsettled accounts on which the two shards disagree
+ * @param unknown requests whose outcome no client learned; if nothing is unsettled, each was applied fully or not at
+ *     all
  * @param stale members that differ between the shards and a cache or a search cluster
- * @param longestGapMillis by group: the longest time without an acknowledged request that needs it, until the last one was due
+ * @param longestGapMillis by group, the longest time without an acknowledged request that involves it, until the last
+ *     request was due
  */
 public record LedgerChecker(
         int acknowledged,
@@ -51,15 +54,15 @@ public record LedgerChecker(
     private static final long POLL_NANOS = 1_000_000_000;
 
     /**
-     * Compares a ledger with the shards, at rest.
+     * Compares a ledger with the shards while no load is running.
      *
-     * @param timeout how long to wait for the service to finish the work of requests that died
+     * @param timeout how long to wait for the service to finish abandoned requests
      */
     public static LedgerChecker check(
             List<LedgerEntry> entries, ShardMap map, ShardStore shards, ConsistencyAudit audit, Duration timeout)
             throws ShardException, DerivedStoreException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        // By member and account: the same may have been bound twice, of which both were told.
+        // Count per member and account, because the same pair may have been bound and acknowledged twice.
         Set<String> unbound = new HashSet<>();
         Map<String, Integer> bindCounts = new HashMap<>();
         int unknown = 0;
@@ -78,7 +81,7 @@ public record LedgerChecker(
         for (LedgerEntry entry : entries) {
             if (entry.ok() && entry.bind()) {
                 acknowledged++;
-                // One that was taken away shows in its member's version.
+                // A binding that was later unbound is checked through its member's version.
                 lost += unbound.contains(entry.bindingKey()) || isBound(shards, entry) ? 0 : 1;
             } else if (entry.ok()) {
                 resurrected += bindCounts.getOrDefault(entry.bindingKey(), 0) < 2 && isBound(shards, entry) ? 1 : 0;
@@ -110,7 +113,10 @@ public record LedgerChecker(
                 longestGaps(entries, map));
     }
 
-    /** Whether the member has the account, by the member's shard, which decides. The audit checks whether the account's shard agrees. */
+    /**
+     * Whether the binding exists in the member's shard, which is authoritative. The audit checks that the account's
+     * shard agrees.
+     */
     private static boolean isBound(ShardStore shards, LedgerEntry entry) throws ShardException {
         return shards.bindings()
                         .lookup(entry.member(), new Account(entry.platform(), entry.account()))
@@ -160,7 +166,10 @@ public record LedgerChecker(
         return longest;
     }
 
-    /** Counts the stale members, and retries until the deadline: a copy that comes back after an outage answers a little later. */
+    /**
+     * Counts the stale members. Retries until the deadline, because a derived store may still be recovering from an
+     * outage.
+     */
     private static int countStale(ConsistencyAudit audit, long deadlineNanos)
             throws ShardException, DerivedStoreException {
         while (true) {
@@ -175,7 +184,7 @@ public record LedgerChecker(
         }
     }
 
-    /** Whether nothing is wrong. Where nothing was acknowledged, nothing is proved. */
+    /** Whether no violation was found. A run without acknowledged bindings proves nothing and fails. */
     public boolean passed() {
         return acknowledged > 0
                 && lost == 0

@@ -17,13 +17,13 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Account;
 
 /**
- * A line of the ledger: a client's request, and the answer to it.
+ * One line of the ledger: a client's request and its response.
  *
- * @param dueMillis when the request was to leave, by the clock
- * @param respondedMillis when the request's last answer came; the same as {@code dueMillis} if none did
- * @param bind true if the request was to bind the account, false if it was to take it from the member
+ * @param dueMillis the wall-clock time for which the request was scheduled
+ * @param respondedMillis when the last response arrived; the same as {@code dueMillis} if none did
+ * @param bind true for a bind request, false for an unbind request
  * @param outcome {@code ok}, {@code rejected}, {@code unknown} if the result was never learned, or {@code sent}
- * @param version the member's version in the answer; 0 if there was none
+ * @param version the member's version in the response; 0 if there was none
  */
 public record LedgerEntry(
         long dueMillis,
@@ -35,13 +35,13 @@ public record LedgerEntry(
         String token,
         String outcome,
         long version) {
-    /** The request was carried out. */
+    /** The request succeeded. */
     static final String OK = "ok";
 
     static final String REJECTED = "rejected";
     static final String UNKNOWN = "unknown";
 
-    /** The request was sent. Another line may give its result; none does if the load was killed. */
+    /** The request was sent. A later line has its result, unless the load generator was killed. */
     static final String SENT = "sent";
 
     private static final Set<String> OUTCOMES = Set.of(OK, REJECTED, UNKNOWN, SENT);
@@ -56,7 +56,7 @@ public record LedgerEntry(
         return outcome.equals(OK);
     }
 
-    /** A key made of the account and its member; the same for all requests about them. */
+    /** Identifies the pair of member and account across requests. */
     String bindingKey() {
         return member + " " + platform + " " + account;
     }
@@ -72,11 +72,11 @@ public record LedgerEntry(
     /**
      * Reads a ledger.
      *
-     * @throws SettingsException naming the line that isn't a ledger line, or if the file has no lines
+     * @throws SettingsException if the file is empty or has an invalid line, whose number the message gives
      */
     public static List<LedgerEntry> read(Path file) throws IOException {
         List<LedgerEntry> entries = new ArrayList<>();
-        // Whatever is no UTF-8 is no JSON either.
+        // Invalid UTF-8 fails as invalid JSON.
         try (BufferedReader in =
                 new BufferedReader(new InputStreamReader(Files.newInputStream(file), StandardCharsets.UTF_8))) {
             for (String line = in.readLine(); line != null; line = in.readLine()) {

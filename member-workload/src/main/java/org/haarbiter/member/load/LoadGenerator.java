@@ -35,9 +35,9 @@ import org.haarbiter.member.concurrent.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients that bind accounts, sometimes the same account to two members, and take some away again. Requests leave by the clock,
- * however slow the service is, and count from the moment at which they were due. A request with an unknown result is repeated with
- * the same token. The load knows the service by HTTP only.
+ * Simulates clients that bind accounts, sometimes the same account to two members, and unbind some. The load is
+ * open-loop: requests are sent on schedule however slow the service is, and latency is measured from their due time. A
+ * request with an unknown outcome is retried with the same token. Uses only the service's HTTP API.
  */
 public final class LoadGenerator {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -53,11 +53,11 @@ public final class LoadGenerator {
     private static final long MAX_BACKOFF_MILLIS = 1_000;
     private static final int SETTLE_SECONDS = 30;
 
-    /** The time after an outage by which the requests that it held up are through. */
+    /** The time allowed after an outage for the delayed requests to complete. */
     private static final long RECOVERY_MILLIS = 1_000;
 
     /**
-     * How long requests took, from the moment at which they were due.
+     * Request latencies, measured from the due time.
      *
      * @param count the number of requests
      */
@@ -81,26 +81,27 @@ public final class LoadGenerator {
     }
 
     /**
-     * Reads of members; none is asked again.
+     * Statistics of member reads, which are never retried.
      *
-     * @param failed the reads that were refused, or never answered
-     * @param fromCache the answered reads that came from a cache
-     * @param staleReads the answered reads that were older than a version which the client had been told of, but hadn't demanded
+     * @param failed the reads that were rejected or got no response
+     * @param fromCache the successful reads that were served from a cache
+     * @param staleReads the successful reads without a minimum version that were older than an acknowledged version
      */
     public record Reads(Latency latency, int failed, int fromCache, int staleReads) {}
 
     /**
      * The results of a load run.
      *
-     * @param unknown requests without an end, half a minute after the last one was due: the service hasn't come back
-     * @param longestGapMillis the longest time without an acknowledged binding, while requests left
+     * @param unknown requests still unresolved 30 seconds after the last one was due, because the service did not
+     *     recover
+     * @param longestGapMillis the longest time without an acknowledged binding while requests were being sent
      * @param all the latency of all bindings
-     * @param before the latency of the bindings that were answered before the longest gap
+     * @param before the latency of the bindings that completed before the longest gap
      * @param during the latency of the bindings that waited in that gap, or were due within a second after it
      * @param after the latency of the remaining bindings
-     * @param violations answers that lacked the version that the client had demanded, or a member that it had been told of: there must be
-     *     none
-     * @param retries how often a binding had to be repeated, by the answer's status or by the error that broke the connection
+     * @param violations responses that were older than the required version, or did not find an acknowledged member;
+     *     must be 0
+     * @param retries the number of binding retries, by response status or connection error
      */
     public record Summary(
             int acknowledged,
@@ -114,7 +115,7 @@ public final class LoadGenerator {
             Reads reads,
             int violations,
             Map<String, Integer> retries) {
-        /** The summary as text for people. */
+        /** The summary in human-readable form. */
         public String message() {
             return String.format(
                     "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms%n"
@@ -156,7 +157,7 @@ public final class LoadGenerator {
     private final HttpClient client = HttpClient.newBuilder()
             .connectTimeout(Duration.ofSeconds(2))
             .version(HttpClient.Version.HTTP_1_1)
-            // Its own would make a thread for each request that is under way, and nothing here waits.
+            // The default executor would create a thread per request in flight, and no task here blocks.
             .executor(Executors.newFixedThreadPool(2, task -> DaemonThreads.create("client", task)))
             .build();
     private final ScheduledThreadPoolExecutor retryScheduler =
@@ -165,7 +166,7 @@ public final class LoadGenerator {
     private final Queue<LedgerEntry> entries = new ConcurrentLinkedQueue<>();
     private final Queue<Call> bound = new ConcurrentLinkedQueue<>();
 
-    /** The newest version of each member that a client was told of. */
+    /** The highest acknowledged version of each member. */
     private final Map<Long, Long> ackedVersions = new ConcurrentHashMap<>();
 
     private final Map<String, Integer> retries = new ConcurrentHashMap<>();
@@ -176,17 +177,17 @@ public final class LoadGenerator {
     private final AtomicInteger violations = new AtomicInteger();
     private volatile long deadlineNanos = Long.MAX_VALUE;
 
-    /** When the last request was due, by the clock. */
+    /** The wall-clock time at which the last request was due. */
     private volatile long lastSentMillis;
 
     private volatile @Nullable BufferedWriter ledger;
     private volatile @Nullable IOException writeFailure;
 
     /**
-     * Creates a load against the service at this address.
+     * Creates a load generator for the service at this address.
      *
-     * @param caller the clients' name, for the service's limits
-     * @param rate bindings a second
+     * @param caller the client name for the service's rate limits
+     * @param rate bindings per second
      * @param readsPerBinding the members read for each binding
      */
     public LoadGenerator(URI service, String caller, int rate, int readsPerBinding, Duration duration) {
@@ -198,12 +199,12 @@ public final class LoadGenerator {
     }
 
     /**
-     * Runs for the given time, and waits for the requests under way. Each result is written to the ledger at once, so the ledger can
-     * be judged even if the load ends badly.
+     * Runs for the given duration, then waits for the requests in flight. Each result is written to the ledger
+     * immediately, so that the ledger can be checked even after a crash.
      */
     public Summary run(Path ledger) throws IOException, InterruptedException {
         String runId = UUID.randomUUID().toString().substring(0, 8);
-        // First, so that an earlier ledger stays where the service can't be reached.
+        // Do this first, so that an existing ledger is preserved if the service is unreachable.
         List<Long> members = createMembers(runId, Math.max(20, rate * (int) duration.toSeconds() / 10));
         try (BufferedWriter out = Files.newBufferedWriter(ledger)) {
             this.ledger = out;
@@ -246,7 +247,7 @@ public final class LoadGenerator {
                 continue;
             }
             if (!call.bind()) {
-                // Whoever judges the ledger of a load that was killed must know that this account may be gone.
+                // If the load generator is killed, the checker must know that this account may have been unbound.
                 long now = System.currentTimeMillis();
                 write(entry(call, now, now, LedgerEntry.SENT, 0));
             }
@@ -295,7 +296,7 @@ public final class LoadGenerator {
                 .sorted()
                 .collect(Collectors.toCollection(ArrayList::new));
         int acknowledged = times.size();
-        // An outage that didn't end is one, too.
+        // Also count an outage that lasts until the end.
         long lastDue = lastSentMillis;
         if (!times.isEmpty() && lastDue > times.get(times.size() - 1)) {
             times.add(lastDue);
@@ -344,7 +345,7 @@ public final class LoadGenerator {
         return members;
     }
 
-    /** Creates a member. The same token gives the same member, however often the request is repeated. */
+    /** Creates a member. Retries with the same token return the same member. */
     private long createMember(String token) throws IOException, InterruptedException {
         HttpRequest httpRequest = request("members", token)
                 .POST(HttpRequest.BodyPublishers.noBody())
@@ -382,11 +383,11 @@ public final class LoadGenerator {
     /**
      * Reads a member.
      *
-     * @param requireMinVersion true to demand at least the version that the client has been told of
+     * @param requireMinVersion true to require at least the last acknowledged version
      */
     private void read(long dueNanos, long member, boolean requireMinVersion) {
         if (!inFlight.tryAcquire()) {
-            // A client that has no answers yet asks for no more.
+            // Too many requests are in flight.
             failedReads.incrementAndGet();
             return;
         }
@@ -421,7 +422,7 @@ public final class LoadGenerator {
         try {
             return JSON.readTree(body).path("version").asLong();
         } catch (IOException e) {
-            // Thrown, it would keep its request under way for ever. As the oldest of versions it fails the checks.
+            // Throwing would leave the request in flight forever. The lowest version fails the checks instead.
             return -1;
         }
     }
@@ -429,12 +430,12 @@ public final class LoadGenerator {
     /**
      * Sends a request.
      *
-     * @param pauseMillis the pause before the request is sent again, if it must be
+     * @param pauseMillis the delay before a retry
      */
     private void send(Call call, long pauseMillis) {
         HttpRequest.Builder request = request(
                 "members/" + call.member() + "/accounts/" + call.platform() + "/" + call.account(),
-                // A key is for one request: that which bound the account is used up.
+                // An unbind needs its own key, because the bind has consumed the original.
                 call.token() + (call.bind() ? "" : "-off"));
         HttpRequest httpRequest =
                 (call.bind() ? request.PUT(HttpRequest.BodyPublishers.noBody()) : request.DELETE()).build();
@@ -450,16 +451,16 @@ public final class LoadGenerator {
                 complete(call, LedgerEntry.OK, version);
             } else if (status == CONFLICT || status == NOT_FOUND) {
                 if (status == NOT_FOUND) {
-                    // Each member was acknowledged before.
+                    // Every member's creation was acknowledged.
                     violations.incrementAndGet();
                 }
                 complete(call, LedgerEntry.REJECTED, 0);
             } else if (System.nanoTime() > deadlineNanos) {
                 complete(call, LedgerEntry.UNKNOWN, 0);
             } else {
-                // Not known, or not done: the same token makes it one request.
+                // The request failed or its outcome is unknown; the same token makes the retry idempotent.
                 retries.merge(response == null ? cause(failure) : Integer.toString(status), 1, Integer::sum);
-                // Ever more seldom: a service that catches up after a failover has enough to do.
+                // Back off exponentially, to spare a service that is catching up after a failover.
                 long nextPauseMillis = Math.min(2 * pauseMillis, MAX_BACKOFF_MILLIS);
                 var unusedRetry =
                         retryScheduler.schedule(() -> send(call, nextPauseMillis), pauseMillis, TimeUnit.MILLISECONDS);

@@ -1,4 +1,4 @@
-/** Clients that remember the answers they got, and the judge of those answers. */
+/** The load generator, its ledger of responses, and the ledger checker. */
 @NullMarked
 package org.haarbiter.member.load;
 

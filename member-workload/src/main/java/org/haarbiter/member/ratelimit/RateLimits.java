@@ -16,15 +16,15 @@ import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 
-/** The rate limits: in total, for each caller, and for one member or account. A process has one instance. For any thread. */
+/** The rate limits: in total, per caller, and per member or account. One instance per process. Thread-safe. */
 public final class RateLimits {
     private static final String ALL = "all";
     private static final String CALLER = "caller";
     private static final String SUBJECT = "one";
 
     /**
-     * The length to which a subject is cut. The library keeps thousands of subjects, which anybody may choose. A longer subject is
-     * refused later, since it is no member or account.
+     * Subjects are truncated to this length, because the library retains thousands and clients choose them. A longer
+     * subject is not a valid member or account, and is rejected later.
      */
     private static final int MAX_SUBJECT_LENGTH = 1_000;
 
@@ -32,7 +32,7 @@ public final class RateLimits {
     private static final String OTHER_CALLERS = "-";
 
     static {
-        // It would write into the home directory, a file for each second with traffic.
+        // By default the library writes a file to the home directory for each second with traffic.
         System.setProperty("csp.sentinel.log.output.type", "console");
         System.setProperty("csp.sentinel.metric.flush.interval", "0");
     }
@@ -40,7 +40,7 @@ public final class RateLimits {
     private final MemberSettings.Limits limits;
     private final Set<String> namedCallers;
 
-    /** Puts the settings' limits in force from now on. */
+    /** Applies the configured limits. */
     public RateLimits(MemberSettings settings) {
         this.limits = settings.limits();
         this.namedCallers = settings.callers().keySet();
@@ -63,10 +63,10 @@ public final class RateLimits {
      * Counts a request.
      *
      * @param subject the member or account that the request is about; empty for none
-     * @return the limit that the request exceeds, as a sentence; null if it may go on
+     * @return a message about the exceeded limit; null if the request is admitted
      */
     public @Nullable String check(String caller, String subject) {
-        // The library keeps figures for each name that it hears, for ever.
+        // The library keeps statistics for every caller name forever.
         ContextUtil.enter("member", namedCallers.contains(caller) ? caller : OTHER_CALLERS);
         try {
             if (!tryAcquire(CALLER)) {

@@ -1,4 +1,4 @@
-/** Keeps callers from each other. */
+/** Rate limits that isolate callers from each other. */
 @NullMarked
 package org.haarbiter.member.ratelimit;
 

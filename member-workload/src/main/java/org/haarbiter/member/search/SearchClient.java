@@ -21,8 +21,8 @@ import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks whichever cluster the arbiter's names lead to: each class of callers may have a name of its own, so that one kind of traffic can't hurt
- * another. For any thread.
+ * Queries the cluster that the arbiter's DNS names resolve to. Each class of callers may have its own name, which
+ * isolates its traffic. Thread-safe.
  */
 public final class SearchClient {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -35,7 +35,7 @@ public final class SearchClient {
     private final DnsResolver resolver;
     private final JsonHttpClient client;
 
-    /** The free request slots of each name: a cluster that hangs must not hold up all requests for members. */
+    /** The concurrency limit per name, so that a hung cluster cannot block all member requests. */
     private final Map<HostPort, Semaphore> slotsByName = new ConcurrentHashMap<>();
 
     /** Creates the search client; opens no connection yet. */
@@ -43,7 +43,7 @@ public final class SearchClient {
         this.settings = settings;
         this.search = search;
         this.resolver = new DnsResolver(settings.access().dns());
-        // One account for all: the names may lead to any of them.
+        // All clusters share one account, because a name may resolve to any of them.
         this.client =
                 SearchCluster.newClient(search.clusters().values().iterator().next());
     }
@@ -72,7 +72,7 @@ public final class SearchClient {
         }
     }
 
-    /** A member as the index has it, also if it was written a moment ago; null where it has none. */
+    /** Reads a member from the index with a real-time get; null if it is missing. */
     public @Nullable MemberDocument get(String caller, String member) throws DerivedStoreException {
         try {
             JsonNode found = request(caller, "GET", "/_doc/" + member, "").path("_source");
@@ -85,7 +85,7 @@ public final class SearchClient {
         }
     }
 
-    /** Members that have an account of a platform, by number; each a second old at most. */
+    /** The members with an account on a platform, sorted by ID; at most a second stale. */
     public List<JsonNode> findByPlatform(String caller, String platform, int limit) throws DerivedStoreException {
         ObjectNode query = JSON.createObjectNode().put("size", limit).put("track_total_hits", false);
         query.putObject("query")
@@ -101,7 +101,7 @@ public final class SearchClient {
                     .path("hits")) {
                 members.add(hit.path("_source"));
             }
-            // Sorted here: the nodes have better things to do.
+            // Sort here, to spare the nodes.
             members.sort(
                     Comparator.comparingLong(member -> member.path("member").asLong()));
             return members;

@@ -21,15 +21,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * The settings from {@code conf/member.yaml}.
  *
- * @param listen where the service takes requests
- * @param hostNames the host names by which clients ask the service, beside addresses; in lower case
- * @param access how the service reaches the groups
- * @param groups the groups, by their names in this file; empty if only copies are fed
+ * @param listen the service's listen address
+ * @param hostNames the allowed host names in requests, besides addresses; in lower case
+ * @param access how the service connects to the groups
+ * @param groups the groups, by their names in this file; empty if only derived stores are updated
  * @param shards the map from each key to its group and schema
- * @param stores where the copies of members are kept
- * @param limits how often the service may be asked
- * @param callers the callers, by the name that they give
- * @param thresholds the thresholds beyond which an audit makes a report
+ * @param stores the derived stores
+ * @param limits the rate limits
+ * @param callers the callers, by the name that they send
+ * @param thresholds the thresholds above which an audit reports an anomaly
  */
 public record MemberSettings(
         HostPort listen,
@@ -42,13 +42,13 @@ public record MemberSettings(
         Map<String, Caller> callers,
         AnomalyThresholds thresholds) {
     /**
-     * How the service reaches the groups.
+     * How the service connects to the groups.
      *
-     * @param dns the DNS servers that know the groups' names; empty for the system's servers
-     * @param credentials the credentials of the account on all groups
-     * @param ca the authority that issued the certificates of the groups' servers; null if servers aren't verified
-     * @param graceMillis how long a request may wait for a group that fails over
-     * @param connections the most connections to each group; more requests wait for their turn
+     * @param dns the DNS servers for the groups' names; empty for the system resolver
+     * @param credentials the account used on all groups
+     * @param ca the CA of the servers' certificates; null if servers are not verified
+     * @param graceMillis how long a request may wait for a group that is failing over
+     * @param connections the maximum number of connections per group; further requests are queued
      */
     public record Access(
             List<HostPort> dns,
@@ -63,12 +63,12 @@ public record MemberSettings(
     }
 
     /**
-     * Where the copies of members are kept.
+     * The derived stores and the stream that feeds them.
      *
-     * @param centre the centre that this service is in; empty if there are no caches
-     * @param caches the caches, by centre; may be empty
-     * @param search null where there are no search clusters
-     * @param stream null where the service brings changes to the copies itself
+     * @param centre this service's site; empty if there are no caches
+     * @param caches the caches, by site; may be empty
+     * @param search null if there are no search clusters
+     * @param stream null if the service updates the derived stores directly
      */
     public record DerivedTargets(
             String centre,
@@ -86,7 +86,7 @@ public record MemberSettings(
     private static final Pattern SCHEMA = Pattern.compile("[A-Za-z0-9_]{1,40}");
     private static final Pattern HOST = Pattern.compile("[A-Za-z0-9]([A-Za-z0-9.-]{0,250}[A-Za-z0-9])?\\.?");
 
-    /** These settings without the stream: the service then brings changes to the copies itself. */
+    /** Returns these settings without the stream, so that the service updates the derived stores directly. */
     public MemberSettings withoutStream() {
         return new MemberSettings(
                 listen,
@@ -101,10 +101,10 @@ public record MemberSettings(
     }
 
     /**
-     * A group of servers that the arbiter keeps.
+     * A database group managed by the arbiter.
      *
-     * @param writes the name that leads to its primary, and its port
-     * @param reads a name that leads to replicas near this service, and their port; null where only the primary is read
+     * @param writes the DNS name and port of its primary
+     * @param reads the DNS name and port of its local replicas; null to read only from the primary
      */
     public record Group(HostPort writes, @Nullable HostPort reads) {
         static Group of(String writes, @Nullable String reads, int port) {
@@ -113,18 +113,19 @@ public record MemberSettings(
     }
 
     /**
-     * A Redis that the arbiter keeps.
+     * A Redis group managed by the arbiter.
      *
-     * @param sentinels where the masters answer clients of Redis Sentinel
+     * @param sentinels the addresses of the masters' Sentinel listeners
      * @param group the group's name in the arbiter
      */
     public record Cache(List<HostPort> sentinels, String group, Credentials credentials) {}
 
     /**
-     * An Elasticsearch or OpenSearch cluster, which is fed directly and not by a name that leads elsewhere after a failover.
+     * An Elasticsearch or OpenSearch cluster. It is updated through its nodes, not through a DNS name that changes on
+     * failover.
      *
      * @param credentials the login; null for a cluster without security
-     * @param ca the authority that may issue the nodes' certificates; null for a cluster without TLS
+     * @param ca the CA of the nodes' certificates; null for a cluster without TLS
      */
     public record Cluster(
             List<HostPort> nodes,
@@ -134,14 +135,14 @@ public record MemberSettings(
     /**
      * The settings for searching members by their accounts.
      *
-     * @param index the index that holds the members, in each cluster
-     * @param reads the name, kept by the arbiter, of the cluster that is asked
-     * @param shards the number of shards of the index, when it is made
-     * @param shardsPerNode the most shards and replica shards on one node; -1 for any number
+     * @param index the member index in each cluster
+     * @param reads the arbiter-managed DNS name of the cluster to query
+     * @param shards the number of shards with which the index is created
+     * @param shardsPerNode the maximum number of shards and replica shards per node; -1 for no limit
      */
     public record Search(String index, HostPort reads, Map<String, Cluster> clusters, int shards, int shardsPerNode) {}
 
-    /** A topic of RocketMQ. */
+    /** A RocketMQ topic. */
     public record Stream(List<HostPort> nameServers, String topic) {}
 
     /**
@@ -162,24 +163,24 @@ public record MemberSettings(
     public record Caller(int rate, @Nullable HostPort search) {}
 
     /**
-     * The usual behaviour of honest members.
+     * The limits of normal member behavior.
      *
-     * @param maxAccounts the most accounts of one member
-     * @param maxFormerMembers the most members that give up the same account within 30 days
+     * @param maxAccounts the maximum number of accounts per member
+     * @param maxFormerMembers the maximum number of members that unbind the same account within 30 days
      */
     public record AnomalyThresholds(int maxAccounts, int maxFormerMembers) {}
 
-    /** The name of a centre's cache, as people see it. */
+    /** The display name of a site's cache. */
     public static String cacheName(String centre) {
         return "cache-" + centre;
     }
 
-    /** The name of a search cluster, as people see it. */
+    /** The display name of a search cluster. */
     public static String clusterName(String cluster) {
         return "search-" + cluster;
     }
 
-    /** The outlets that must hear of each change: the stream, or each copy if there is no stream. */
+    /** The sinks that must receive each change: the stream, or every derived store if there is no stream. */
     public List<String> sinks() {
         if (stores.stream() != null) {
             return List.of(STREAM);
@@ -195,7 +196,7 @@ public record MemberSettings(
     /**
      * Reads the file.
      *
-     * @throws SettingsException with every mistake in it
+     * @throws SettingsException with all errors in it
      */
     public static MemberSettings read(Path file) {
         return SettingsReader.file(file).read(MemberSettings::read);

@@ -22,7 +22,7 @@ public final class AuditStore {
     private static final String SELECT_LOCKED =
             "SELECT platform, account, member_id, token FROM {}.owner WHERE settled=" + BindingStore.LOCKED;
 
-    /** An account of this shard that members have given up, with the number of those members and one of them. */
+    /** An account of this shard that members have unbound, with the number of those members and one of them. */
     public record FormerMembers(Account account, int members, long member) {}
 
     private final ShardExecutor executor;
@@ -46,7 +46,7 @@ public final class AuditStore {
                 limit);
     }
 
-    /** The next owners behind this account. */
+    /** The next page of owners after this account. */
     public List<BindingRow> owners(Shard shard, String platform, String account, int limit) throws ShardException {
         return executor.query(
                 shard,
@@ -94,7 +94,7 @@ public final class AuditStore {
                 .collect(Collectors.toSet());
     }
 
-    /** Locks an account: until {@link #unlock}, nobody is told its owner. */
+    /** Locks an account, so that its owner is not returned to clients until {@link #unlock}. */
     public void lock(Account account) throws ShardException {
         updateOwner(account, "settled=" + BindingStore.LOCKED + " WHERE");
     }
@@ -145,7 +145,7 @@ public final class AuditStore {
                         reason));
     }
 
-    /** Drops the former members that gave accounts up more than {@value #FORMER_RETENTION_DAYS} days ago. */
+    /** Deletes the former members that unbound their account more than {@value #FORMER_RETENTION_DAYS} days ago. */
     public void purgeFormerMembers(Shard shard) throws ShardException {
         int deleted = PAGE_SIZE;
         while (deleted == PAGE_SIZE) {
@@ -160,7 +160,10 @@ public final class AuditStore {
         }
     }
 
-    /** The accounts that more than so many members have given up in the last {@value #FORMER_RETENTION_DAYS} days. */
+    /**
+     * The accounts that more than {@code members} members have unbound in the last {@value #FORMER_RETENTION_DAYS}
+     * days.
+     */
     public List<FormerMembers> formerMembers(Shard shard, int members, int limit) throws ShardException {
         return executor.query(
                 shard,

@@ -92,7 +92,7 @@ public final class BindingStore implements Bindings.Steps {
         }
     }
 
-    /** Makes the reservation final, in the background. Nobody needs to wait for this: the decision is already made. */
+    /** Confirms the reservation in the background. The caller need not wait, because the decision is already made. */
     @Override
     public void confirm(Account account, long member, String token) {
         deferred.add(
@@ -114,7 +114,7 @@ public final class BindingStore implements Bindings.Steps {
                 connection -> update(
                         connection,
                         shard,
-                        // A locked one is somebody else's as well: see restore.
+                        // A locked account is also bound to another member; see restore.
                         "DELETE FROM {}.owner WHERE platform=? AND account=? AND token=? AND member_id=? AND settled<>"
                                 + LOCKED,
                         account.platform(),
@@ -123,7 +123,10 @@ public final class BindingStore implements Bindings.Steps {
                         member));
     }
 
-    /** Records again that a member has an account, by the token that bound it; returns false if another member has the account. */
+    /**
+     * Restores the owner row of a member's account from its binding token; returns false if another member has the
+     * account.
+     */
     public boolean restore(Account account, long member) throws ShardException {
         Shard shard = shards.ofMember(member);
         String token = executor.autoCommit(
@@ -137,7 +140,7 @@ public final class BindingStore implements Bindings.Steps {
             if (resolveToken(owner.member(), account, owner.token()) == TokenState.BOUND) {
                 return false;
             }
-            // In one step: it mustn't be free in between.
+            // Use one statement, so that the account is never free.
             Shard accountShard = shards.ofAccount(account);
             Object unused = executor.autoCommit(
                     accountShard,
@@ -199,7 +202,7 @@ public final class BindingStore implements Bindings.Steps {
             if (inserted && version != null) {
                 return new BindResponse(Result.BOUND, version + 1);
             }
-            // Nothing of it may stay.
+            // Undo the partial transaction.
             run(connection, "ROLLBACK");
             return inserted
                     ? new BindResponse(Result.NO_MEMBER, 0)
@@ -207,15 +210,15 @@ public final class BindingStore implements Bindings.Steps {
         });
     }
 
-    /** The answer when a token couldn't bind an account, with the reason from the shard. */
+    /** Determines from the shard why a token could not bind an account. */
     private static BindResponse bindConflictResponse(
             Connection connection, Shard shard, long member, Account account, String token) throws SQLException {
         Long version = version(connection, shard, member, account, token);
         if (version != null) {
-            // The same request again.
+            // A retry of the same request.
             return new BindResponse(Result.BOUND, version);
         }
-        // One key for two accounts, or one that was given up.
+        // The key was used for another account, or is no longer valid.
         boolean used = queryLong(connection, shard, "SELECT 1 FROM {}.attempt WHERE token=?", token) != null;
         return new BindResponse(used ? Result.VOID : Result.PLATFORM_TAKEN, 0);
     }
@@ -228,7 +231,7 @@ public final class BindingStore implements Bindings.Steps {
             if (version == null) {
                 return new UnbindResponse(new BindResponse(Result.NO_MEMBER, 0), null);
             }
-            // Of this request only: the same key may have bound the account, or taken another one away.
+            // Scope the token to this request, because the same key may have bound the account or unbound another.
             String attemptToken = UUID.nameUUIDFromBytes(
                             (key + " " + member + " " + account).getBytes(StandardCharsets.UTF_8))
                     .toString();
@@ -239,7 +242,7 @@ public final class BindingStore implements Bindings.Steps {
                     attemptToken);
             String token = first ? token(connection, shard, "binding", member, account) : null;
             if (token == null) {
-                // An earlier call may have died before the account's shard heard of it.
+                // An earlier call may have failed before it updated the account's shard.
                 return new UnbindResponse(
                         new BindResponse(Result.FREE, version),
                         token(connection, shard, "pending_release", member, account));
@@ -259,13 +262,13 @@ public final class BindingStore implements Bindings.Steps {
     }
 
     /**
-     * Notes in the background that the account's shard knows of the unbinding. Nobody needs to wait for this: a repeated request finds
-     * nothing left to do.
+     * Records in the background that the account's shard has the unbinding. The caller need not wait, because repeating
+     * the release is a no-op.
      */
     @Override
     public void markReleased(long member, Account account, String token) {
         deferred.add(shards.ofMember(member), "DELETE FROM {}.pending_release WHERE token=?", token);
-        // Only for a report: where a failover loses this, nobody writes it again.
+        // Used only for reports, so it is not rewritten if a failover loses it.
         deferred.add(
                 shards.ofAccount(account),
                 "REPLACE INTO {}.former_member (platform, account, member_id) VALUES (?, ?, ?)",
@@ -278,14 +281,14 @@ public final class BindingStore implements Bindings.Steps {
     public TokenState resolveToken(long member, Account account, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
         return executor.execute(shard, Step.NEXT, false, connection -> {
-            // What was bound long ago has no attempt any more, but is there.
+            // The attempt row of an old binding has been purged, but the binding still exists.
             if (bound(connection, shard, member, account, token)) {
                 return TokenState.BOUND;
             }
             if (insert(connection, shard, "INSERT INTO {}.attempt (token, outcome) VALUES (?, " + VOID + ")", token)) {
                 return TokenState.USED;
             }
-            // Somebody has used it, perhaps this moment.
+            // The token was used, possibly concurrently.
             return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });
     }
@@ -325,7 +328,7 @@ public final class BindingStore implements Bindings.Steps {
         });
     }
 
-    /** Reservations that are older than so many seconds: their requests have died. The given number of first rows is skipped. */
+    /** Reservations older than {@code seconds}, whose requests were abandoned. Skips the first {@code offset} rows. */
     public List<BindingRow> abandonedReservations(Shard shard, int seconds, int offset, int limit)
             throws ShardException {
         return executor.query(
@@ -339,8 +342,8 @@ public final class BindingStore implements Bindings.Steps {
     }
 
     /**
-     * Accounts that members gave up over so many seconds ago, unknown to the accounts' shards: their requests have died. The given
-     * number of first rows is skipped.
+     * Unbindings older than {@code seconds} that the accounts' shards have not recorded, because their requests were
+     * abandoned. Skips the first {@code offset} rows.
      */
     public List<BindingRow> pendingReleases(Shard shard, int seconds, int offset, int limit) throws ShardException {
         return executor.query(
@@ -353,7 +356,7 @@ public final class BindingStore implements Bindings.Steps {
                 limit);
     }
 
-    /** Drops the outcomes of tokens older than a day, by when clients have given up; returns their number. */
+    /** Deletes token outcomes older than a day, when clients no longer retry; returns their number. */
     public int purgeTokens(Shard shard, int limit) throws ShardException {
         return executor.autoCommit(
                 shard,

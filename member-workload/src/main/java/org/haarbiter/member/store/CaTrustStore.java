@@ -9,11 +9,11 @@ import java.security.KeyStore;
 import java.util.Properties;
 import org.haarbiter.common.tls.CaCertificates;
 
-/** The authority that issued the certificates of the groups' servers, in a file that the driver can read. For any thread. */
+/** The CA of the database servers' certificates, as a trust store file for the driver. Thread-safe. */
 final class CaTrustStore {
     /**
-     * The type of the key store. The driver reads the file for each connection; the newer type costs thousands of hash rounds each
-     * time.
+     * JKS, because the driver reads the file for each connection and the newer format costs thousands of hash rounds
+     * per read.
      */
     private static final String STORE_TYPE = "JKS";
 
@@ -47,10 +47,10 @@ final class CaTrustStore {
         }
     }
 
-    /** The account's properties plus the trust store, for a connection to a server that must prove its identity. */
+    /** The account's properties plus the trust store, for a connection that verifies the server's identity. */
     synchronized Properties withTrustStore(Properties account) throws IOException {
         if (!Files.exists(file)) {
-            // Hosts delete what is old in the directory for temporary files.
+            // Hosts clean up old temporary files.
             file = write(certificates);
         }
         Properties properties = new Properties();

@@ -21,18 +21,17 @@ import org.slf4j.LoggerFactory;
 final class DeferredWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DeferredWriter.class);
 
-    /** The time for which changes that nobody waits for are gathered. Many changes in one transaction cost little more than one. */
+    /** How long writes are collected. Many writes in one transaction cost little more than one. */
     private static final long FLUSH_INTERVAL_NANOS = 1_000_000_000;
 
     private static final int MAX_DEFERRED = 10_000;
     private static final int BATCH_SIZE = 500;
 
-    /** A change that nobody waits for. */
     private record DeferredWrite(Shard shard, String sql, List<Object> values) {}
 
     private final ShardExecutor executor;
 
-    /** The changes that nobody waits for. A change that doesn't fit in is found later, like the leftovers of dead requests. */
+    /** Writes dropped on overflow are recovered later, like those of abandoned requests. */
     private final ArrayBlockingQueue<DeferredWrite> deferred = new ArrayBlockingQueue<>(MAX_DEFERRED);
 
     private final Thread writer = DaemonThreads.create("deferred-writer", this::flushDeferred);
@@ -54,7 +53,7 @@ final class DeferredWriter implements AutoCloseable {
             int unused = deferred.drainTo(batch);
             Map<String, List<DeferredWrite>> byGroup = batch.stream()
                     .collect(Collectors.groupingBy(item -> item.shard().group()));
-            // What is left out is found later, like what was left by requests that have died.
+            // Skipped writes are recovered later, like those of abandoned requests.
             byGroup.keySet().removeIf(group -> executor.group(group).isUnresponsive());
             byGroup.forEach(this::write);
         }
@@ -79,7 +78,7 @@ final class DeferredWriter implements AutoCloseable {
                                         .toArray()));
             }
         } catch (ShardException | RuntimeException e) {
-            // This thread is the only one that does it.
+            // Keep the only writer thread alive.
             LOG.info("{} changes in group {} are made later: {}", writes.size(), group, e.getMessage());
         }
     }

@@ -20,17 +20,19 @@ import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.dns.DnsResolver;
 import org.jspecify.annotations.Nullable;
 
-/** Connects to wherever the group's name leads at that moment. For any thread. */
+/** Connects to the address that the group's DNS name currently resolves to. Thread-safe. */
 final class GroupDataSource implements DataSource {
-    /** The driver's options. A server that hangs must not hold a thread for ever, and a crowded host needs some time to accept. */
+    /**
+     * The driver's options. A hung server must not block a thread forever, but an overloaded host needs time to accept.
+     */
     private static final String OPTIONS = "?connectTimeout=1000&socketTimeout=2000&useLocalSessionState=true"
             + "&cachePrepStmts=true&connectionTimeZone=SERVER&openTelemetry=DISABLED"
-            // What belongs together goes together. Whatever a client sent is a value, never a part of a statement.
+            // Sends related statements in one round trip. Client input is always a parameter, never part of the SQL.
             + "&allowMultiQueries=true"
-            // A host that vanishes leaves transactions behind, and their locks.
+            // A host that vanishes leaves open transactions and their locks behind.
             + "&sessionVariables=wait_timeout=30,innodb_lock_wait_timeout=1";
 
-    /** How long a connection counts as wanted. No caller waits for longer than a second, see the pool. */
+    /** How long a request for a connection counts as demand. The pool lets no caller wait longer than a second. */
     private static final long DEMAND_WINDOW_NANOS = 2_000_000_000;
 
     private static final long MIN_PAUSE_NANOS = 10_000_000;
@@ -46,16 +48,16 @@ final class GroupDataSource implements DataSource {
     private final @Nullable CaTrustStore trustStore;
     private final Properties account = new Properties();
 
-    /** The address that the newest connection went to; empty before the first. */
+    /** The address of the latest connection; empty before the first. */
     private volatile String lastAddress = "";
 
     private volatile long lastDemandNanos = System.nanoTime() - DEMAND_WINDOW_NANOS;
     private volatile @Nullable SQLException lastFailure;
 
     /**
-     * Creates the source for one group.
+     * Creates the data source for one group.
      *
-     * @param trustStore the authority of the servers' certificates; null if any server that answers gets the password
+     * @param trustStore the CA of the servers' certificates; if null, the password is sent to any server that responds
      */
     GroupDataSource(DnsResolver resolver, HostPort target, Credentials credentials, @Nullable CaTrustStore trustStore) {
         this.resolver = resolver;
@@ -68,20 +70,20 @@ final class GroupDataSource implements DataSource {
         account.setProperty("fallbackToSystemTrustStore", "false");
     }
 
-    /** Notes that a caller waits for a connection. */
+    /** Records that a caller is waiting for a connection. */
     void recordDemand() {
         lastDemandNanos = System.nanoTime();
     }
 
-    /** Why there is no connection; null where the newest attempt has made one. */
+    /** The failure of the latest connection attempt; null if it succeeded. */
     @Nullable
     SQLException lastFailure() {
         return lastFailure;
     }
 
     /**
-     * Tries until it has a connection, or nobody waits any more. The pool itself would pause ever longer, up to 5 s, while the group
-     * is already back.
+     * Retries until it connects or no caller is waiting. The pool's own back-off grows to 5 s, which would prolong an
+     * outage.
      */
     @Override
     public Connection getConnection() throws SQLException {
@@ -123,7 +125,10 @@ final class GroupDataSource implements DataSource {
         return connectUnlessMoved("jdbc:mysql://" + new HostPort(address, target.port()) + "/" + OPTIONS, properties);
     }
 
-    /** Connects, but gives up if the name moves to another server. Otherwise a server that hangs would hold this thread for 2 s. */
+    /**
+     * Connects, but aborts if the name starts resolving to another server. Otherwise a hung server would block this
+     * thread for 2 s.
+     */
     private Connection connectUnlessMoved(String url, Properties properties) throws SQLException {
         CompletableFuture<Connection> future = new CompletableFuture<>();
         DaemonThreads.create("connects", () -> {
@@ -154,7 +159,7 @@ final class GroupDataSource implements DataSource {
         }
     }
 
-    /** Whether the name leads to another server than the newest connection went to. */
+    /** Whether the name now resolves to a different address than that of the latest connection. */
     boolean hasMoved() {
         try {
             return !lastAddress.isEmpty() && !resolver.resolve(target.host()).equals(lastAddress);
@@ -180,12 +185,12 @@ final class GroupDataSource implements DataSource {
 
     @Override
     public void setLoginTimeout(int seconds) {
-        // The address has connectTimeout.
+        // The URL sets connectTimeout.
     }
 
     @Override
     public int getLoginTimeout() {
-        // So long a pool that is closed waits for a connection that is being made.
+        // A closing pool waits this long for a connection attempt in progress.
         return 2;
     }
 

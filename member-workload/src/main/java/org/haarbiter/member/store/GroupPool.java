@@ -21,12 +21,12 @@ import org.slf4j.LoggerFactory;
 final class GroupPool {
     private static final Logger LOG = LoggerFactory.getLogger(GroupPool.class);
 
-    /** The silence after which a group may be away: no request then begins to wait for it. */
+    /** A group that has not responded for this long may be unavailable; new requests then count as outage waiters. */
     private static final long UNRESPONSIVE_NANOS = 500_000_000;
 
     /**
-     * The step of a request, which needs two shards. A request that has begun in one shard doesn't queue behind new requests in the
-     * other.
+     * The step of a request, which involves two shards. A request that has started in one shard does not queue behind
+     * new requests in the other.
      */
     enum Step {
         FIRST,
@@ -36,18 +36,18 @@ final class GroupPool {
     private final HikariDataSource pool;
     private final GroupDataSource source;
 
-    /** The connections with a transaction under way. */
+    /** The connections with a transaction in progress. */
     private final Set<Connection> busy = ConcurrentHashMap.newKeySet();
 
-    /** The permits of each step: one for each transaction under way, which has a connection. */
+    /** The permits of each step; each transaction in progress holds one, with its connection. */
     private final Map<Step, Semaphore> slots = new EnumMap<>(Step.class);
 
     private final int slotsPerStep;
 
-    /** When the first request began that came after the last answer; 0 for none. */
+    /** The start of the first request since the last response; 0 for none. */
     private volatile long pendingSinceNanos;
 
-    /** True while a thread of its own probes the group until it answers. */
+    /** True while a dedicated thread probes the group. */
     final AtomicBoolean probing = new AtomicBoolean();
 
     GroupPool(HikariDataSource pool, GroupDataSource source, int connections) {
@@ -60,8 +60,8 @@ final class GroupPool {
     }
 
     /**
-     * Drops the connections to a silent server once the name has moved. A server that hangs or is cut off would hold each transaction
-     * until its connection's limit.
+     * Closes the connections to an unresponsive server once the DNS name has moved. A hung or partitioned server would
+     * block each transaction until its socket timeout.
      */
     void evict() {
         if (isUnresponsive() && source.hasMoved()) {
@@ -91,7 +91,7 @@ final class GroupPool {
         return pendingSince != 0 && System.nanoTime() - pendingSince > nanos;
     }
 
-    /** Whether a request or a watching thread is asking the group now, and will notice when it answers again. */
+    /** Whether a request or probe is in progress and will detect the group's recovery. */
     boolean hasPendingRequest() {
         return probing.get()
                 || slots.values().stream().anyMatch(semaphore -> semaphore.availablePermits() < slotsPerStep);
@@ -138,16 +138,16 @@ final class GroupPool {
         } catch (SQLException e) {
             String state = e.getSQLState();
             boolean lost = state == null || state.startsWith("08");
-            // The pool says only that it has no connection.
+            // The pool's exception does not give the cause.
             Throwable reason = e instanceof SQLTransientConnectionException ? source.lastFailure() : e.getCause();
-            // The driver's sentences go on for some lines.
+            // The driver's messages span several lines.
             String message =
                     String.valueOf((reason == null ? e : reason).getMessage()).split("\\R", 2)[0];
             throw new ShardException(name, committing && lost, "group " + name + ": " + message, e);
         }
     }
 
-    /** Rolls back, or evicts the connection: nobody may get a connection with an open transaction. */
+    /** Rolls back, or evicts the connection, so that the pool never hands out an open transaction. */
     private void rollBack(Connection connection) {
         try {
             ShardSql.run(connection, "ROLLBACK");

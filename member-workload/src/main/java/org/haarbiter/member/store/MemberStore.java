@@ -42,7 +42,7 @@ public final class MemberStore {
         this.sinks = sinks;
     }
 
-    /** Creates a member if none has this number. Returns the member's version, or 0 if another token has created it. */
+    /** Creates a member if none has this ID. Returns its version, or 0 if another token created it. */
     public long create(long member, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
         Statements statements = addToOutbox(
@@ -62,8 +62,8 @@ public final class MemberStore {
     }
 
     /**
-     * Raises a member's version above this version, which a copy has. The shard has lost that version, and the copy takes nothing
-     * older.
+     * Raises a member's version above one that a derived store has but the shard has lost, because the store rejects
+     * older versions.
      */
     public void advanceVersionPast(long member, long version) throws ShardException {
         Shard shard = shards.ofMember(member);
@@ -81,16 +81,16 @@ public final class MemberStore {
         });
     }
 
-    /** Whether the member's group has answered nothing for a while, and somebody waits for it: it may be failing over. */
+    /** Whether the member's group is unresponsive with a request pending; it may be failing over. */
     public boolean isUnresponsive(long member) {
         GroupPool group = executor.group(shards.ofMember(member).group());
         return group.isUnresponsive() && group.hasPendingRequest();
     }
 
     /**
-     * A member as a replica near this service has it, which may be seconds old. One try.
+     * Reads a member from a local replica in one attempt. The result may be seconds stale.
      *
-     * @return null if the replica lacks the member, the settings name no such replicas, or the replicas are busy or silent
+     * @return null if the replica does not have the member, or the replicas are not configured, busy or unresponsive
      */
     public @Nullable MemberProfile readFromReplica(long member) throws ShardException {
         Shard shard = shards.ofMember(member);
@@ -99,13 +99,13 @@ public final class MemberStore {
         return rows == null || rows.isEmpty() ? null : toProfiles(rows).get(0);
     }
 
-    /** A member; null where there is none. */
+    /** Reads a member; null if it does not exist. */
     public @Nullable MemberProfile get(long member) throws ShardException {
         List<MemberProfile> found = getAll(List.of(member));
         return found.isEmpty() ? null : found.get(0);
     }
 
-    /** The members with these numbers, as far as they exist. */
+    /** The existing members with these IDs. */
     public List<MemberProfile> getAll(Collection<Long> members) throws ShardException {
         Map<Shard, List<Long>> byShard = members.stream().collect(Collectors.groupingBy(shards::ofMember));
         List<MemberProfile> found = new ArrayList<>();
@@ -115,12 +115,12 @@ public final class MemberStore {
         return found;
     }
 
-    /** The members with these numbers in one shard, as far as they exist. */
+    /** The existing members with these IDs in one shard. */
     public List<MemberProfile> getAll(Shard shard, List<Long> members) throws ShardException {
         return toProfiles(executor.autoCommit(shard, connection -> selectRows(connection, shard, members)));
     }
 
-    /** The next members after the given member, by number. */
+    /** The next page of members after the given one, by ID. */
     public List<MemberVersion> versionsAfter(Shard shard, long member, int limit) throws ShardException {
         return executor.query(
                 shard,
@@ -162,7 +162,7 @@ public final class MemberStore {
         return queryLong(connection, shard, LOCK_MEMBER, member);
     }
 
-    /** Adds statements that raise the member's version, and mark each copy as behind. */
+    /** Adds statements that increment the member's version and add it to the outbox of each sink. */
     Statements bumpVersion(Statements statements, long member) {
         return addToOutbox(
                 statements.with("UPDATE {}.member SET version=LAST_INSERT_ID(version+1) WHERE member_id=?", member),

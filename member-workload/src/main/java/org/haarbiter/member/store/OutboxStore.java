@@ -20,7 +20,7 @@ public final class OutboxStore {
         this.memberStore = memberStore;
     }
 
-    /** The outlets that may not have heard of members which changed more than so many seconds ago. */
+    /** The sinks with outbox entries older than {@code seconds}. */
     public List<String> pendingSinks(Shard shard, int seconds) throws ShardException {
         return executor.query(
                 shard,
@@ -29,7 +29,7 @@ public final class OutboxStore {
                 seconds);
     }
 
-    /** Members that changed more than so many seconds ago, and of which an outlet may not have heard. */
+    /** A sink's outbox entries that are older than {@code seconds}. */
     public List<MemberVersion> pending(Shard shard, String sink, int seconds, int limit) throws ShardException {
         return executor.query(
                 shard,
@@ -40,7 +40,7 @@ public final class OutboxStore {
                 limit);
     }
 
-    /** Notes that an outlet has nothing older than these versions. */
+    /** Records that a sink has nothing older than these versions. */
     public void acknowledge(Shard shard, String sink, List<MemberVersion> members) throws ShardException {
         List<Object> values = new ArrayList<>(List.of(sink));
         members.forEach(item -> values.add(item.member()));
@@ -56,7 +56,7 @@ public final class OutboxStore {
                         values.toArray()));
     }
 
-    /** Queues the members that changed in the last so many seconds for an outlet again, since it may have lost them. */
+    /** Requeues the members that changed in the last {@code seconds} for a sink that may have lost them. */
     public void requeue(Shard shard, String sink, int seconds) throws ShardException {
         requeue(
                 shard,
@@ -68,7 +68,7 @@ public final class OutboxStore {
                         seconds));
     }
 
-    /** Queues all members of the shard for an outlet, since nobody knows which of them it lacks. */
+    /** Queues all members of the shard for a sink whose missing members are unknown. */
     public void requeueAll(Shard shard, String sink) throws ShardException {
         List<MemberVersion> page = memberStore.versionsAfter(shard, 0, PAGE_SIZE);
         while (!page.isEmpty()) {

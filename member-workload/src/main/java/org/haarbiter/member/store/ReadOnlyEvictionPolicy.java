@@ -4,8 +4,8 @@ import com.zaxxer.hikari.SQLExceptionOverride;
 import java.sql.SQLException;
 
 /**
- * Evicts connections to a read-only server. A server that was made read-only by hand keeps its connections, which are then
- * useless. HikariCP creates the instance.
+ * Evicts connections to a read-only server. A server that was manually made read-only keeps its connections, which are
+ * then useless. Instantiated by HikariCP.
  */
 public final class ReadOnlyEvictionPolicy implements SQLExceptionOverride {
     private static final int READ_ONLY = 1290;

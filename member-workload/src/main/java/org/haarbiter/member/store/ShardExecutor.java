@@ -38,32 +38,32 @@ final class ShardExecutor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ShardExecutor.class);
 
     /**
-     * The most requests that wait for groups which are away, of all groups together. So the service has threads left for other
+     * The maximum number of requests that wait for unavailable groups, across all groups. Leaves threads for other
      * requests.
      */
     private static final int MAX_OUTAGE_WAITERS = 110;
 
-    /** The most groups that are away and have a thread waiting for them: enough for a whole site. */
+    /** The maximum number of unavailable groups with a probe thread; enough for a whole site. */
     private static final int MAX_PROBED_GROUPS = 500;
 
-    /** The most requests that wait for their turn. */
+    /** The maximum number of requests queued for a slot. */
     private static final int MAX_QUEUED = 80;
 
-    /** The most simultaneous reads at replicas, of all groups together. Further reads go to the primaries. */
+    /** The maximum number of concurrent replica reads, across all groups. Further reads go to the primaries. */
     private static final int MAX_REPLICA_READS = 40;
 
     private static final long LIFETIME_MILLIS = 300_000;
 
     /**
-     * The lifetime of a connection to a replica. A replica that lags leaves the read name, and its connections must go, too. HikariCP
-     * accepts no shorter time.
+     * The lifetime of a replica connection, the minimum that HikariCP allows. A lagging replica is removed from the
+     * read name, and its connections must close too.
      */
     private static final long REPLICA_LIFETIME_MILLIS = 30_000;
 
     private static final long PROBE_INTERVAL_MILLIS = 100;
     private static final long RETRY_PAUSE_NANOS = 10_000_000;
 
-    /** The interval at which a request that waits for its turn checks whether the group has fallen silent. */
+    /** How often a queued request checks whether the group has become unresponsive. */
     private static final long SLOT_POLL_MILLIS = 500;
 
     private final MemberSettings settings;
@@ -72,7 +72,7 @@ final class ShardExecutor implements AutoCloseable {
     private final DnsResolver resolver;
     private final Map<String, GroupPool> groups = new ConcurrentHashMap<>();
 
-    /** The shards that are known to be made for the buckets which the settings give them. */
+    /** The shards verified to have been created for their configured buckets. */
     private final Set<Shard> verifiedShards = ConcurrentHashMap.newKeySet();
 
     private final ScheduledThreadPoolExecutor housekeeper =
@@ -106,7 +106,7 @@ final class ShardExecutor implements AutoCloseable {
         return pool(name, groupSettings.writes(), LIFETIME_MILLIS);
     }
 
-    /** The pool of connections to the servers that this name leads to. */
+    /** The connection pool for the servers that this name resolves to. */
     private GroupPool pool(String name, HostPort target, long lifetimeMillis) {
         return groups.computeIfAbsent(name, key -> {
             HikariConfig pool = new HikariConfig();
@@ -120,7 +120,7 @@ final class ShardExecutor implements AutoCloseable {
             pool.setMinimumIdle(0);
             pool.setConnectionTimeout(1_000);
             pool.setValidationTimeout(500);
-            // Shorter than the server's patience, see GroupDataSource.
+            // Shorter than the server's wait_timeout; see GroupDataSource.
             pool.setIdleTimeout(20_000);
             pool.setMaxLifetime(lifetimeMillis);
             pool.setInitializationFailTimeout(-1);
@@ -151,8 +151,8 @@ final class ShardExecutor implements AutoCloseable {
     }
 
     /**
-     * Checks that the shard was made for the settings' buckets. With other buckets its members would be missing, and their accounts
-     * free for others.
+     * Checks that the shard was created for its configured buckets. Otherwise members would appear missing, and their
+     * accounts free.
      */
     private void checkBuckets(Connection connection, Shard shard) throws SQLException {
         String expected = settings.shards().describeBuckets(shard);
@@ -177,7 +177,7 @@ final class ShardExecutor implements AutoCloseable {
         Semaphore slots = group.slots(step);
         long deadline = System.nanoTime() + graceNanos;
         boolean waitsForOutage = group.isUnresponsive();
-        // Where waiting was in vain for one request, the others hear at once.
+        // Once one request has exhausted the grace period, the others fail fast.
         boolean down = waitsForOutage && group.isUnresponsive(graceNanos) && group.hasPendingRequest();
         if (down || (waitsForOutage && !outageWaiters.tryAcquire())) {
             throw new ShardException(name, false, "group " + name + " gives no answer", null);
@@ -216,8 +216,8 @@ final class ShardExecutor implements AutoCloseable {
     }
 
     /**
-     * Starts a thread that watches a group that is away. Beyond {@link #MAX_PROBED_GROUPS} groups, a request has to find out when a group is
-     * back.
+     * Starts a thread that probes an unavailable group. Beyond {@link #MAX_PROBED_GROUPS} groups, only a request can
+     * detect recovery.
      */
     private void probeIfDown(String name, GroupPool group) {
         if (!group.isUnresponsive(graceNanos) || !group.isUnresponsive() || !probeSlots.tryAcquire()) {
@@ -255,9 +255,9 @@ final class ShardExecutor implements AutoCloseable {
     }
 
     /**
-     * Waits for a turn at a busy group, and returns whether the request may begin.
+     * Waits for a slot in a busy group, and returns whether it was acquired.
      *
-     * @param waitsForOutage whether the request already counts among those that wait for groups that are away
+     * @param waitsForOutage whether the request already counts as waiting for an unavailable group
      */
     private boolean acquireSlot(GroupPool group, Semaphore slots, boolean waitsForOutage, long deadlineNanos) {
         if (slots.tryAcquire()) {
@@ -302,7 +302,7 @@ final class ShardExecutor implements AutoCloseable {
         }
         GroupPool replicas = pool(shard.group() + " (replicas)", group.reads(), REPLICA_LIFETIME_MILLIS);
         Semaphore slots = replicas.slots(Step.FIRST);
-        // While they are silent one request waits for them. All others go to the primary at once.
+        // While the replicas are unresponsive, one request waits for them and all others go to the primary.
         if ((replicas.isUnresponsive() && replicas.hasPendingRequest()) || !replicaReads.tryAcquire()) {
             return null;
         }

@@ -16,7 +16,7 @@ final class ShardSql {
     static final int ER_DUP_ENTRY = 1062;
     static final String BEGIN = "START TRANSACTION";
 
-    /** Statements that reach the server together. The first statement that fails ends the batch. */
+    /** Statements sent in one round trip. The first failure ends the batch. */
     static final class Statements {
         private final List<String> sql = new ArrayList<>();
         private final List<Object> values = new ArrayList<>();

@@ -23,10 +23,10 @@ public final class ShardStore implements AutoCloseable {
     private final AuditStore audit;
 
     /**
-     * Creates the shards' client; opens no connection yet.
+     * Creates the shards' client without connecting.
      *
-     * @param graceMillis how long a call may wait for a group that gives no answer
-     * @throws IOException where the settings' {@code ca-file} can't be read
+     * @param graceMillis how long a call may wait for an unresponsive group
+     * @throws IOException if the configured {@code ca-file} cannot be read
      */
     public ShardStore(MemberSettings settings, int graceMillis) throws IOException {
         this.shards = settings.shards();
@@ -58,7 +58,11 @@ public final class ShardStore implements AutoCloseable {
         return audit;
     }
 
-    /** Whether {@link OutboxStore#pendingSinks}, {@link BindingStore#abandonedReservations}, {@link BindingStore#pendingReleases} or {@link BindingStore#purgeTokens} would find anything: one question instead of four. */
+    /**
+     * Whether {@link OutboxStore#pendingSinks}, {@link BindingStore#abandonedReservations},
+     * {@link BindingStore#pendingReleases} or {@link BindingStore#purgeTokens} would find anything, in one query
+     * instead of four.
+     */
     public boolean hasPendingWork(Shard shard, int seconds) throws ShardException {
         return executor.autoCommit(shard, connection -> {
             Long found = queryLong(
@@ -76,9 +80,9 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * The place for data that concerns all shards.
+     * The shard that stores data common to all shards.
      *
-     * @param source the connections to that place
+     * @param source its data source
      */
     public record MetadataShard(DataSource source, String schema) {}
 
@@ -94,15 +98,15 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Checks the shard's buckets; changes nothing.
+     * Checks the shard's buckets without changing anything.
      *
-     * @throws SettingsException where the shard was made for other buckets than the settings give it
+     * @throws SettingsException if the shard was created for different buckets than configured
      */
     public void check(Shard shard) throws ShardException {
         Object unused = executor.autoCommit(shard, connection -> shard);
     }
 
-    /** Makes a shard's schema and tables where they are missing. */
+    /** Creates a shard's schema and tables if they are missing. */
     public void applySchema(Shard shard, List<String> statements) throws ShardException {
         Object unused = executor.autoCommit(shard, connection -> {
             for (String statement : statements) {

@@ -29,11 +29,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A topic of RocketMQ. A message is a document: its key is the id, its property {@value #VERSION} the version, its body JSON. Each
- * reader gives the position to read from, so the brokers remember no positions. Messages may come twice, and in any order. For any
- * thread.
+ * A RocketMQ topic. Each message is a document: the key is its ID, the property {@value #VERSION} its version, and the
+ * body its JSON. Readers supply their own positions, so the brokers store none. Messages may be duplicated or
+ * reordered. Thread-safe.
  */
-// The other consumer reads ahead and keeps places of its own, which would be wrong after a copy has lost something.
+// The non-deprecated consumer prefetches and tracks its own offsets, which would be wrong after a store loses data.
 @SuppressWarnings("deprecation")
 public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     static final String VERSION = "version";
@@ -43,19 +43,19 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     private static final int SEND_TIMEOUT_MILLIS = 1_000;
     private static final int READ_TIMEOUT_MILLIS = 3_000;
 
-    /** The interval at which routes are refreshed. By default they may be 30 s old, and a new master broker isn't found for that long. */
+    /** The route refresh interval. With the default of 30 s, a new master broker could go unnoticed for that long. */
     private static final int ROUTE_REFRESH_MILLIS = 500;
 
-    /** How long all copies of a process share one answer about the ends of the parts. */
+    /** How long the end offsets are cached for all consumers in the process. */
     private static final long OFFSET_CACHE_NANOS = 100_000_000;
 
-    /** The longest time until a new part is found. */
+    /** The maximum time until a new partition is discovered. */
     private static final long PARTITION_REFRESH_NANOS = 5_000_000_000L;
 
     private static final int QUEUES = 4;
     private static final int MAX_SENT_VERSIONS = 100_000;
 
-    /** The most messages in one batch. This stays below the brokers' limit of 4 MB for a batch. */
+    /** The maximum number of messages per batch, which stays below the brokers' 4 MB limit. */
     private static final int BATCH_SIZE = 500;
 
     private interface Request<T> {
@@ -66,7 +66,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     private final DefaultMQProducer producer;
     private final DefaultMQPullConsumer consumer;
 
-    /** The versions that this process has sent, the newest only, so that they needn't be sent again. */
+    /** The latest versions that this process has sent, to avoid resending them. */
     private final Map<String, Long> sentVersions = new LinkedHashMap<>();
 
     private volatile Map<String, MessageQueue> partitions = Map.of();
@@ -106,15 +106,15 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
             while (cause.getCause() != null) {
                 cause = cause.getCause();
             }
-            // Its messages go on with links to web pages.
+            // The client's messages continue with links to web pages.
             String message = String.valueOf(cause.getMessage()).split("\n", 2)[0];
             throw new DerivedStoreException("topic " + topic + ": " + operation + ": " + message, e);
         }
     }
 
     /**
-     * Creates the topic if it is missing. An existing topic keeps its queues, since somebody may have added more. Copies should know of
-     * the topic some seconds before its first message.
+     * Creates the topic if it is missing. An existing topic keeps its queues, because an operator may have added more.
+     * Consumers should discover the topic a few seconds before its first message.
      */
     public void create() throws DerivedStoreException {
         if (exists()) {
@@ -130,7 +130,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         try {
             return !consumer.fetchSubscribeMessageQueues(topic).isEmpty();
         } catch (MQClientException e) {
-            // Making it says why, where that isn't all.
+            // If there is another cause, creating the topic reports it.
             LOG.debug("topic {} isn't there", topic, e);
             return false;
         }
@@ -186,7 +186,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         return versions;
     }
 
-    /** The ends of the parts. The answer is never older than the pause of a copy's feed. */
+    /** The partitions' end offsets, cached for less than a consumer's pause. */
     @Override
     public synchronized EndOffsets endOffsets() throws DerivedStoreException {
         long now = System.nanoTime();
@@ -240,7 +240,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         for (MessageExt message : result.getMsgFoundList()) {
             String version = message.getUserProperty(VERSION);
             if (message.getKeys() == null || version == null || !version.matches("\\d{1,18}")) {
-                // Whoever stops here stops for ever.
+                // Stopping at this message would block the consumer forever.
                 LOG.error(
                         "topic {}: message {} of {} is left out: it has no key or no property '{}' (must be the document's id, and a number)",
                         topic,

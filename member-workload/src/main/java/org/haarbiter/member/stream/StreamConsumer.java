@@ -18,17 +18,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Feeds one copy the messages of the stream that it lacks, and tells the copy how far it has got. The feed asks the copy for its
- * position each time. So a copy that has failed over, was emptied or is fed by another process goes on from the position that it
- * reports. A feed has one thread of its own.
+ * Applies the stream's missing messages to one derived store, and checkpoints the progress there. The position is read
+ * from the store at every step, so a store that has failed over, was emptied or is updated by another process resumes
+ * from the position that it reports. Each consumer has its own thread.
  */
 public final class StreamConsumer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(StreamConsumer.class);
     private static final int BATCH_SIZE = 500;
 
     /**
-     * The pause after a step that has left nothing to read. The arbiter waits for two pauses in a planned switch, and must hear
-     * something each second.
+     * The pause after a step that leaves nothing to read. In a switchover the arbiter waits for two pauses, and it
+     * needs an update every second.
      */
     public static final Duration PAUSE = Duration.ofMillis(200);
 
@@ -36,13 +36,13 @@ public final class StreamConsumer implements AutoCloseable {
     private static final long BACKFILL_INTERVAL_NANOS = 300_000_000_000L;
     private static final long JOIN_TIMEOUT_MILLIS = 5_000;
 
-    /** Handles a copy that lacks messages which the brokers no longer have. */
+    /** Handles a store that is missing messages which the brokers no longer retain. */
     public interface GapHandler {
         /**
-         * Arranges that the copy gets everything in another way. The copy reads no further until this method returns.
+         * Arranges a full backfill of the store. The consumer blocks until this method returns.
          *
-         * @param firstRun true if the copy has had nothing from the stream yet
-         * @return true if the copy gets everything; false if it only goes on without the missing messages
+         * @param firstRun true if the store has not consumed anything yet
+         * @return true if the store will be backfilled; false if it continues without the missing messages
          */
         boolean backfill(String store, boolean firstRun) throws DerivedStoreException;
     }
@@ -56,16 +56,16 @@ public final class StreamConsumer implements AutoCloseable {
     private volatile boolean running = true;
     private String lastError = "";
 
-    /** The time at which everything was last sent to the copy in another way. */
+    /** The time of the last backfill. */
     private long lastBackfillNanos = System.nanoTime() - BACKFILL_INTERVAL_NANOS - 1;
 
-    /** The parts whose next message is still on the brokers, as far as the last step knows. */
+    /** The partitions whose next message was still on the brokers at the last step. */
     private final Set<String> gaplessPartitions = new HashSet<>();
 
     /**
-     * Starts a feed at once, on a thread that the caller's thread creates.
+     * Creates a consumer and starts its thread.
      *
-     * @param pause the pause after a step that has left nothing to read: see {@link #PAUSE}
+     * @param pause the pause after a step that leaves nothing to read; see {@link #PAUSE}
      */
     public static StreamConsumer start(
             String name, Topic topic, DerivedStore store, GapHandler gapHandler, Duration pause) {
@@ -74,7 +74,7 @@ public final class StreamConsumer implements AutoCloseable {
         return consumer;
     }
 
-    /** Creates a feed that takes a step only when it is told to. */
+    /** Creates a consumer without starting its thread, so that the caller runs each step. */
     StreamConsumer(String name, Topic topic, DerivedStore store, GapHandler gapHandler, Duration pause) {
         this.pauseNanos = pause.toNanos();
         this.name = name;
@@ -127,7 +127,7 @@ public final class StreamConsumer implements AutoCloseable {
                                     newest.merge(document.id(), document, (a, b) -> a.version() > b.version() ? a : b));
                     store.put(newest.values());
                 }
-                // Without the first, brokers that hold a message back would be asked without a pause.
+                // Without the first condition, the consumer would spin while the brokers withhold a message.
                 hasMore |= messages.next() > position && messages.next() < end;
                 position = messages.next();
             }
@@ -140,11 +140,11 @@ public final class StreamConsumer implements AutoCloseable {
 
     private long startPosition(String partition, @Nullable Long storedPosition, long end) throws DerivedStoreException {
         if (storedPosition == null && !store.needsAllMembers()) {
-            // It has nothing yet that could be too old.
+            // The store is empty, so nothing in it can be stale.
             return end;
         }
         long position = storedPosition == null ? 0 : storedPosition;
-        // Messages may have come since the end was asked for.
+        // Messages may have arrived since the end offset was queried.
         if (position > end && position > topic.endOffset(partition)) {
             throw new DerivedStoreException("it has " + position + " messages of " + partition + ", which has had "
                     + end + ": the brokers have lost their data, so give the stream another topic");
@@ -160,7 +160,7 @@ public final class StreamConsumer implements AutoCloseable {
                     position,
                     startOffset,
                     partition);
-            // Each part has its own gap; what was sent long ago may lack what came since.
+            // One backfill covers the gaps of all partitions, but an old backfill may not cover a new gap.
             if (System.nanoTime() - lastBackfillNanos > BACKFILL_INTERVAL_NANOS) {
                 if (gapHandler.backfill(name, storedPosition == null)) {
                     lastBackfillNanos = System.nanoTime();

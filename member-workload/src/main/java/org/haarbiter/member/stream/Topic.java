@@ -5,31 +5,34 @@ import java.util.Map;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
 
-/** A topic: messages in order within each part, for readers that keep their own position in each part. For any thread. */
+/**
+ * A topic whose messages are ordered within each partition. Readers track their own position per partition.
+ * Thread-safe.
+ */
 public interface Topic {
     /**
-     * The number of messages that each part has had.
+     * The end offsets: the number of messages ever written to each partition.
      *
-     * @param timestampMillis the wall clock before the ends were asked for: every earlier message is counted here
+     * @param timestampMillis the wall-clock time before the offsets were queried; all earlier messages are counted
      */
     record EndOffsets(Map<String, Long> partitions, long timestampMillis) {}
 
     /**
-     * Messages of one part.
+     * Messages of one partition.
      *
-     * @param next the position to go on from: the number of messages, counted from the first, that lie before it
+     * @param next the position to resume from, which is the number of messages before it
      */
     record Messages(List<MemberDocument> documents, long next) {}
 
-    /** How many messages each part has had. */
+    /** The end offsets of all partitions. */
     EndOffsets endOffsets() throws DerivedStoreException;
 
-    /** The number of messages that a part has had, freshly queried. */
+    /** The end offset of a partition, freshly queried. */
     long endOffset(String partition) throws DerivedStoreException;
 
-    /** The number of messages that a part has dropped, as happens after some days. */
+    /** The number of messages that a partition has discarded, which happens after a few days. */
     long startOffset(String partition) throws DerivedStoreException;
 
-    /** The next messages of a part after a position; empty if there are none yet. */
+    /** The next messages of a partition after a position; empty if there are none yet. */
     Messages read(String partition, long position, int limit) throws DerivedStoreException;
 }

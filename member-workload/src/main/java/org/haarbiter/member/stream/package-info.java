@@ -1,4 +1,4 @@
-/** Brings changes to the copies, however long a copy is away. */
+/** Delivers changes to the derived stores, even after a long outage of a store. */
 @NullMarked
 package org.haarbiter.member.stream;
 

@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes 4 KiB to the server's disk each second and waits until they are on it. A server whose disk is dead or full still
- * answers every read. The write may never return; so it has a thread of its own.
+ * Writes and syncs 4 KiB to the server's disk every second, because a server with a failed or full disk still serves
+ * reads. Uses its own thread, since the write may block forever.
  */
 public final class DiskCanary implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskCanary.class);
@@ -40,7 +40,7 @@ public final class DiskCanary implements AutoCloseable {
     private final Thread thread;
     private volatile boolean closed;
 
-    /** The start time of the write that is under way; 0 while there is none. */
+    /** The start time of the current write; 0 if there is none. */
     private volatile long writeStartNanos;
 
     private volatile boolean everSucceeded;
@@ -49,11 +49,11 @@ public final class DiskCanary implements AutoCloseable {
 
     private volatile @Nullable Problem rootProblem;
 
-    /** A fault of the disk. */
+    /** A disk failure and the server state that it implies. */
     public record DiskFailure(ServerState state, String detail) {}
 
     /**
-     * Nothing is written before {@link #start}.
+     * Creates the canary. Nothing is written before {@link #start}.
      *
      * @param adopted while false, the canary only checks the directory's permissions and free space, and writes nothing
      */
@@ -71,7 +71,7 @@ public final class DiskCanary implements AutoCloseable {
         thread.start();
     }
 
-    /** The disk's current fault; null if there is none. */
+    /** The current disk failure; null if there is none. */
     public @Nullable DiskFailure failure() {
         long startNanos = writeStartNanos;
         long elapsedMillis = startNanos == 0 ? 0 : (System.nanoTime() - startNanos) / 1_000_000;
@@ -85,12 +85,12 @@ public final class DiskCanary implements AutoCloseable {
         return error == null ? null : new DiskFailure(ServerState.REJECTING, error);
     }
 
-    /** Why the disk can't be watched; null where it is. */
+    /** Why the disk cannot be monitored; null if it is monitored. */
     public @Nullable Problem unavailable() {
         return unavailable;
     }
 
-    /** A problem if the agent writes as root into the directory of a user who may put links there; null otherwise. */
+    /** A problem if the agent writes as root to a directory whose owner could place links there; otherwise null. */
     public @Nullable Problem rootProblem() {
         return rootProblem;
     }
@@ -108,7 +108,7 @@ public final class DiskCanary implements AutoCloseable {
                 }
                 unavailable = null;
                 if (store == null) {
-                    // Once: it reads the whole table of mounts.
+                    // Only once, because it reads the entire mount table.
                     store = Files.getFileStore(directory);
                     UserPrincipal owner = Files.getOwner(directory);
                     rootProblem =
@@ -148,8 +148,9 @@ public final class DiskCanary implements AutoCloseable {
     }
 
     /**
-     * Writes the canary file anew each time: overwriting an old file needs no room, and would succeed on a full disk. If another process
-     * (a host check, an ending agent) has created the file in between, that is no fault of the disk.
+     * Recreates the canary file each time, because overwriting needs no space and would succeed on a full disk. If
+     * another process (a preflight check or an exiting agent) creates the file concurrently, that is not a disk
+     * failure.
      */
     private void write() throws IOException {
         try (FileChannel channel = DurableFiles.recreate(file)) {
@@ -161,7 +162,7 @@ public final class DiskCanary implements AutoCloseable {
         }
     }
 
-    /** Returns once nothing is written any more, or after a second: a write may never end. */
+    /** Waits at most one second for a write in progress, which may block forever. */
     @Override
     public void close() {
         closed = true;

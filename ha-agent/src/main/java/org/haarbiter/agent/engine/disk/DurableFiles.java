@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 
-/** Makes changes survive a crash of the machine, and writes into no file that somebody else has put in the way. */
+/** File operations that survive a host crash and never write through a file or link planted by another user. */
 public final class DurableFiles {
     private DurableFiles() {}
 
@@ -28,17 +28,17 @@ public final class DurableFiles {
     }
 
     /**
-     * Creates an empty file in place of whatever has that name. In another user's directory, the old entry may be a link to a file that
-     * only the agent may write.
+     * Creates an empty file, deleting any existing entry of that name. In another user's directory, that entry may be a
+     * link to a file that only the agent may write.
      *
-     * @throws java.nio.file.FileAlreadyExistsException if somebody has created another file in between
+     * @throws java.nio.file.FileAlreadyExistsException if another process creates the file concurrently
      */
     public static FileChannel recreate(Path file) throws IOException {
         Files.deleteIfExists(file);
         return FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
     }
 
-    /** Replaces a small file as a whole, so that a crash leaves the old or the new text. */
+    /** Atomically replaces a small file, so that a crash leaves either the old or the new text. */
     public static void replace(Path file, String text) throws IOException {
         Path temp = file.resolveSibling(file.getFileName() + ".new");
         try (FileChannel channel = recreate(temp)) {

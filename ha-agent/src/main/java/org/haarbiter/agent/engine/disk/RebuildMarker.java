@@ -14,14 +14,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A marker that says the server's data is incomplete; it survives crashes of the agent, the server and their machine. A server whose
- * rebuild was interrupted is empty, starts without complaint and looks like a new one. Any thread may read the marker; one thread
- * changes it.
+ * Marks the server's data as incomplete; survives crashes of the agent, the server and the host. After an interrupted
+ * rebuild a server is empty, starts without errors and looks new. Written by one thread, read by any.
  */
 public final class RebuildMarker {
     private static final Logger LOG = LoggerFactory.getLogger(RebuildMarker.class);
 
-    /** The donor value for a log reset, when no rebuild has begun. */
+    /** The donor value for a log reset, when no rebuild has started. */
     private static final String LOG_RESET = "log-reset";
 
     private final Path directory;
@@ -31,12 +30,12 @@ public final class RebuildMarker {
     /**
      * The marker's content.
      *
-     * @param donor the donor, as an endpoint; a placeholder if the file can't be read
-     * @param previousCloneId identifies the last copy that the server had completed before
+     * @param donor the donor's address; a placeholder if the file cannot be read
+     * @param previousCloneId identifies the last clone that the server completed before this rebuild
      */
     public record Content(String donor, String previousCloneId) {}
 
-    /** Reads the marker that an earlier agent has left, if any. */
+    /** Reads the marker left by a previous agent, if any. */
     public RebuildMarker(Path stateDirectory) {
         this.directory = stateDirectory;
         this.file = stateDirectory.resolve("rebuilding");
@@ -50,7 +49,7 @@ public final class RebuildMarker {
         } catch (NoSuchFileException e) {
             return null;
         } catch (IOException e) {
-            // Somebody may have written it: not knowing counts as there.
+            // Fail safe: treat an unreadable marker as present.
             LOG.error("{} can't be read: the server counts as not whole: {}", file, e.toString());
             return new Content("?", "?");
         }
@@ -61,7 +60,7 @@ public final class RebuildMarker {
         return content;
     }
 
-    /** True if the server still has its data, but that diverged from the group's when the server's log was reset. */
+    /** True if the server still has its data, but diverged from the group when its log was reset. */
     public boolean isLogReset() {
         Content current = content;
         return current != null && current.donor().equals(LOG_RESET);
@@ -93,7 +92,7 @@ public final class RebuildMarker {
                         "If the rebuild does not resume, run hactl rebuild again.");
     }
 
-    /** Writes the marker for a rebuild from this donor. The marker is on disk when the call ends. */
+    /** Durably writes the marker for a rebuild from this donor. */
     public void write(HostPort donor, String previousCloneId) throws IOException {
         write(donor.toString(), previousCloneId);
     }
@@ -104,7 +103,7 @@ public final class RebuildMarker {
         content = new Content(donor, previousCloneId);
     }
 
-    /** Writes the marker for a server whose log was reset while it took writes. The marker is on disk when the call ends. */
+    /** Durably writes the marker for a server whose log was reset while it was writable. */
     public void writeLogReset() throws IOException {
         write(LOG_RESET, "?");
     }

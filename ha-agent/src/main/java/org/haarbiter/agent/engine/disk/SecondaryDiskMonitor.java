@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Watches the directories that a server writes to besides its data directory, if they are on other disks. A directory that every
- * commit needs gets a canary; the others are only checked for free space. Threads: any.
+ * Monitors the server's directories that are on a different disk than its data directory. A directory that every commit
+ * needs gets a canary; the others are only checked for free space. Thread-safe.
  */
 public final class SecondaryDiskMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SecondaryDiskMonitor.class);
@@ -32,7 +32,7 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
 
     private volatile boolean closed;
 
-    /** Watches nothing before {@link #watch}, and writes nothing while {@code adopted} is false. */
+    /** Monitors nothing before {@link #watch}, and writes nothing while {@code adopted} is false. */
     public SecondaryDiskMonitor(Path dataDirectory, int diskTimeoutMillis, BooleanSupplier adopted) {
         this.adopted = adopted;
         this.dataDirectory = dataDirectory;
@@ -40,10 +40,10 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
     }
 
     /**
-     * Sets the directories that the server writes to; repeating the call changes nothing.
+     * Sets the directories that the server writes to. Idempotent.
      *
      * @param critical the directories that every commit needs
-     * @param auxiliary the directories that only some work needs
+     * @param auxiliary the directories that only some operations need
      */
     public synchronized void watch(Set<Path> critical, Set<Path> auxiliary) {
         spaceChecked = auxiliary.stream().filter(this::isOnOtherDisk).toList();
@@ -73,7 +73,7 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
         }
     }
 
-    /** The current fault of a disk that every commit needs; null if there is none. */
+    /** The current failure of a disk that every commit needs; null if there is none. */
     public DiskCanary.@Nullable DiskFailure failure() {
         for (DiskCanary canary : canaries.values()) {
             DiskCanary.DiskFailure failure = canary.failure();
@@ -84,10 +84,10 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
         return null;
     }
 
-    /** The other disk problems. This reads tables of the operating system, so don't call it for every probe. */
+    /** The other disk problems. Reads the mount table, so do not call it for every probe. */
     public List<Problem> problems() {
         List<Problem> found = new ArrayList<>();
-        // A canary that may not write there, as in a unit with few ReadWritePaths, leaves the room to be looked at.
+        // If a canary has no write access, as in a unit with restricted ReadWritePaths, check free space instead.
         canaries.forEach((directory, canary) -> {
             if (canary.unavailable() != null) {
                 checkFreeSpace(directory, found);

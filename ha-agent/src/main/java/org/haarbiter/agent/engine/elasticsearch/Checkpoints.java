@@ -6,9 +6,9 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 
 /**
- * Tracks how far the cluster has applied its message stream. The stream's consumer keeps one checkpoint document for each partition.
- * There {@code position} is the newest applied message, and {@code end} the newest message when the consumer last asked. Confined to
- * one thread.
+ * Tracks how far the cluster has applied its message stream. The stream's consumer keeps one checkpoint document per
+ * partition, in which {@code position} is the latest applied message and {@code end} the latest message as of the
+ * consumer's last query. Not thread-safe.
  */
 final class Checkpoints {
     private static final int MAX_SAMPLES = 64;
@@ -16,10 +16,10 @@ final class Checkpoints {
     /**
      * The checkpoint of one partition.
      *
-     * @param version the document's version: a new one means that the consumer has written since
+     * @param version the document's version, which changes with each write by the consumer
      * @param changedNanos when this version was first seen
-     * @param requestedNanos when the previous version was first seen. All that the stream held by then is in {@code end}, since the consumer
-     *     asked for the end after writing that version
+     * @param requestedNanos when the previous version was first seen. {@code end} covers all messages up to that time,
+     *     since the consumer queried the end after writing that version
      */
     private record Partition(long position, long end, String version, long changedNanos, long requestedNanos) {}
 
@@ -29,15 +29,14 @@ final class Checkpoints {
     private final ArrayDeque<Sample> samples = new ArrayDeque<>();
 
     /**
-     * The request path for the checkpoints. It prefers a copy on the node itself: another node might be chosen by chance, and might
-     * hang.
+     * The request path for the checkpoints. Prefers a local shard copy, because a randomly selected node might hang.
      */
     static String path(ElasticsearchSettings settings) {
         return "/" + settings.checkpointIndex() + "/_mget?preference=_local";
     }
 
     /**
-     * The request body that asks for the checkpoint documents.
+     * The request body for the checkpoint documents.
      *
      * @param ids the documents' ids, as JSON strings separated by commas
      */
@@ -45,7 +44,7 @@ final class Checkpoints {
         return "{\"ids\":[" + ids + "]}";
     }
 
-    /** Takes in the checkpoint documents, as {@code _mget} gives them. */
+    /** Processes the checkpoint documents returned by {@code _mget}. */
     void update(JsonNode docs, long nowNanos) {
         for (JsonNode doc : docs) {
             String name = doc.path("_id").asText();
@@ -59,8 +58,7 @@ final class Checkpoints {
             long position = Math.max(0, source.path("position").asLong(0));
             long end = Math.max(position, source.path("end").asLong(0));
             Partition before = partitions.get(name);
-            // A checkpoint that went back came from a snapshot, so its end is not the consumer's answer to a recent
-            // request.
+            // A checkpoint that moved backwards was restored from a snapshot, so its end is not recent.
             if (before == null || position < before.position() || end < before.end()) {
                 partitions.put(name, new Partition(position, end, version, nowNanos, Long.MIN_VALUE));
             } else if (!before.version().equals(version)) {
@@ -117,7 +115,7 @@ final class Checkpoints {
         return (nowNanos - since) / 1_000_000;
     }
 
-    /** The time since the consumer is known to have asked for the end of every partition, in ms; -1 if unknown. */
+    /** The time since the consumer is known to have queried the end of every partition, in ms; -1 if unknown. */
     long endAgeMillis(long nowNanos) {
         long oldest = Long.MAX_VALUE;
         for (Partition partition : partitions.values()) {

@@ -20,10 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks whether this cluster holds the same data as the primary. It compares the indices behind the aliases, each index's document
- * count, and the contents of a sample of documents. The stream goes on meanwhile, so differences are checked again, and only lasting
- * ones count. Documents are compared until they match once, and again for an index that was recreated; an {@link IndexComparison} runs
- * until the comparison is stopped. Runs on a thread of its own.
+ * Checks whether this cluster has the same data as the primary. Compares the indices behind the aliases, each index's
+ * document count, and a sample of documents. The stream keeps running, so differences are rechecked and only persistent
+ * ones count. Documents are compared until they match once, and again for a recreated index; an {@link IndexComparison}
+ * runs until the check is stopped. Runs on its own thread.
  */
 final class ConsistencyCheck {
     private static final Logger LOG = LoggerFactory.getLogger(ConsistencyCheck.class);
@@ -31,7 +31,7 @@ final class ConsistencyCheck {
 
     private static final int SAMPLE_SIZE = 200;
 
-    /** The size limit of an answer: the other cluster may be compromised, and two answers are compared at a time. */
+    /** The response size limit: the other cluster may be compromised, and two responses are compared at a time. */
     private static final int MAX_BYTES = 512 << 10;
 
     private static final long REQUEST_TIMEOUT_NANOS = 10_000_000_000L;
@@ -40,13 +40,13 @@ final class ConsistencyCheck {
     /** The pause between two rounds that find no difference. */
     private static final long INTERVAL_NANOS = 1_000_000_000;
 
-    /** A comparison that has failed for so long is reported. */
+    /** How long comparisons must fail before that is reported. */
     private static final long REPORT_FAILURE_AFTER_NANOS = 30_000_000_000L;
 
     /** The length limit of a difference, in characters: it quotes names from the other cluster. */
     private static final int MAX_MISMATCH_LENGTH = 600;
 
-    /** The number of tries for a difference that the stream may still resolve; they take five seconds. */
+    /** The number of attempts for a difference that the stream may still resolve; five seconds in total. */
     private static final int MAX_ATTEMPTS = 25;
 
     private static final long ATTEMPT_DELAY_NANOS = 200_000_000;
@@ -62,12 +62,12 @@ final class ConsistencyCheck {
     private final Supplier<String> storedMismatch;
     private final IndexComparison indexComparison;
 
-    /** The confirmed difference of the indices; empty for none, and null while the stored one still counts. */
+    /** The confirmed index difference; empty for none, and null while the stored one still applies. */
     private volatile @Nullable String mismatch;
 
     private volatile @Nullable Problem failure;
 
-    // Only the comparing thread uses these.
+    // Confined to the comparison thread.
     private boolean lastRoundDiffered;
     private long succeededNanos = System.nanoTime();
 
@@ -103,7 +103,7 @@ final class ConsistencyCheck {
         return passed ? failure : progress;
     }
 
-    /** What this cluster lacks of the primary's indices, mappings and aliases, as a clause; empty for nothing. */
+    /** The primary's indices, mappings and aliases that this cluster is missing, as a clause; empty for none. */
     String mismatch() {
         String found = mismatch;
         return found == null ? storedMismatch.get() : found;
@@ -151,7 +151,7 @@ final class ConsistencyCheck {
         try {
             indexComparison.readPrimary();
         } catch (HttpClientException e) {
-            // The primary may be dead. This cluster is still compared with what the primary last had.
+            // The primary may be down. Compare with its last known state.
             primaryFailure = e;
         }
         indexComparison.readLocal();
@@ -180,7 +180,10 @@ final class ConsistencyCheck {
         return tooLarge.isEmpty() ? "" : "the mapping of index " + tooLarge.get(0) + " is too large to compare";
     }
 
-    /** Publishes and stores a difference once two rounds in a row have found one: the stream resolves most within that time. */
+    /**
+     * Publishes and stores a difference once two consecutive rounds have found one; the stream resolves most within
+     * that time.
+     */
     private void publish(String difference) {
         boolean confirmed = lastRoundDiffered;
         lastRoundDiffered = !difference.isEmpty();
@@ -220,7 +223,7 @@ final class ConsistencyCheck {
         }
     }
 
-    /** A description of a lasting difference; empty if there is none. */
+    /** Describes a persistent difference; empty if there is none. */
     private String findDifference() throws HttpClientException {
         TreeSet<String> indices = indices(settings.address());
         TreeSet<String> primaryIndices = indices(primary);
@@ -282,7 +285,7 @@ final class ConsistencyCheck {
         long before = count(primary, index);
         long local = count(settings.address(), index);
         long after = count(primary, index);
-        // Where it takes writes meanwhile, some are on their way.
+        // While the primary is receiving writes, some are in flight.
         long tolerance = before == after ? 0 : 2 * Math.abs(after - before) + IN_FLIGHT_TOLERANCE;
         return Math.abs(local - after) <= tolerance
                 ? ""

@@ -9,21 +9,23 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster's state as one of its nodes has it.
+ * An Elasticsearch cluster's state as seen by one of its nodes.
  *
  * @param uuid the cluster's permanent identity
- * @param incarnation the value that an agent wrote when the whole cluster had come up; empty if no agent has
+ * @param incarnation the value that an agent wrote after the last full cluster start; empty if no agent has
  * @param mismatch the stored difference from the primary; empty for none
  * @param electedNodeId the id of the elected node; empty while there is none
- * @param electedEphemeralId the ephemeral id of the elected node, which changes with each of its starts; empty while there is none
- * @param term the term of the newest election that the node knows
+ * @param electedEphemeralId the ephemeral id of the elected node, which changes with each of its starts; empty while
+ *     there is none
+ * @param term the latest election term that the node knows
  * @param nodeNames the names of the nodes, by id
- * @param readOnly true if the cluster refuses every write because of the block that agents set
- * @param otherWriteBlock Elasticsearch's description of another block that refuses every write; empty for none
- * @param recovered true if the cluster's metadata is there
- * @param floodStageIndices indices that take no writes since a disk has passed the flood-stage watermark
- * @param blockedIndices indices that refuse writes or reads for another reason, each with Elasticsearch's description of it
- * @param unreadableIndices the blocked indices that refuse reads
+ * @param readOnly true if the block that agents set rejects all writes
+ * @param otherWriteBlock Elasticsearch's description of another block that rejects all writes; empty for none
+ * @param recovered true if the cluster's metadata has been recovered
+ * @param floodStageIndices indices that reject writes because a disk has exceeded the flood-stage watermark
+ * @param blockedIndices indices that reject writes or reads for another reason, each with Elasticsearch's description
+ *     of it
+ * @param unreadableIndices the blocked indices that reject reads
  */
 record ElasticsearchClusterState(
         String uuid,
@@ -43,18 +45,21 @@ record ElasticsearchClusterState(
     /** The setting in {@code _cluster/settings} that blocks every write. */
     static final String READ_ONLY = "cluster.blocks.read_only";
 
-    /** The setting by which an operator may block every write, too. */
+    /** Another setting with which an operator may block all writes. */
     static final String READ_ONLY_ALLOW_DELETE = "cluster.blocks.read_only_allow_delete";
 
-    /** The setting for the incarnation. An agent sets it, and it vanishes with the last node: see {@link #INITIAL_RECOVERIES}. */
+    /**
+     * The transient setting for the incarnation. Set by an agent, and lost when the last node stops: see
+     * {@link #INITIAL_RECOVERIES}.
+     */
     static final String INCARNATION = "cluster.metadata.ha_arbiter.incarnation";
 
-    /** The persistent setting for a difference from the primary. It outlives the agent that found it, and an election. */
+    /** The persistent setting for a difference from the primary. Survives agent restarts and elections. */
     static final String MISMATCH = "cluster.metadata.ha_arbiter.mismatch";
 
     /**
-     * The setting by which a cluster starts fenced, since no setting in {@code elasticsearch.yml} refuses writes. If it is 0 in that
-     * file, no primary shard comes up until an agent has raised it.
+     * The setting that makes a cluster start fenced, since no setting in {@code elasticsearch.yml} blocks writes. If it
+     * is 0 in that file, no primary shard starts until an agent raises it.
      */
     static final String INITIAL_RECOVERIES = "cluster.routing.allocation.node_initial_primaries_recoveries";
 
@@ -63,7 +68,7 @@ record ElasticsearchClusterState(
     private static final String BLOCK_FLOOD_STAGE = "12";
 
     /**
-     * The request path for the cluster's state. It asks for one index only, since the state of all indices may be large.
+     * The request path for the cluster state. Requests only one index, since the state of all indices may be large.
      *
      * @param index any index
      */
@@ -78,10 +83,10 @@ record ElasticsearchClusterState(
             "/_cluster/settings?local=true&flat_settings=true&filter_path=transient,persistent";
 
     /**
-     * Reads the node's answers.
+     * Parses the node's responses.
      *
-     * @param settings null if the node doesn't report them, such as while no node is elected
-     * @param before the state that was known before; null for none
+     * @param settings null if the node does not report them, such as while no node is elected
+     * @param before the previously known state; null for none
      */
     static ElasticsearchClusterState of(
             JsonNode state, @Nullable JsonNode settings, @Nullable ElasticsearchClusterState before) {
@@ -139,7 +144,7 @@ record ElasticsearchClusterState(
                 unreadableIndices);
     }
 
-    /** True if either write block is set: the cluster's settings and aliases can't be changed then. */
+    /** True if either write block is set, which also prevents changes to the cluster's settings and aliases. */
     boolean hasWriteBlock() {
         return readOnly || !otherWriteBlock.isEmpty();
     }
@@ -153,7 +158,7 @@ record ElasticsearchClusterState(
         return false;
     }
 
-    /** The indices behind any of these aliases, from the answer to {@code _alias}. */
+    /** The indices behind any of these aliases, from an {@code _alias} response. */
     static TreeSet<String> indicesOf(List<String> aliasNames, JsonNode aliases) {
         TreeSet<String> indices = new TreeSet<>();
         aliases.properties().forEach(index -> {
@@ -165,7 +170,7 @@ record ElasticsearchClusterState(
         return indices;
     }
 
-    /** Which of these aliases let writes through, from the answer to {@code _alias}. */
+    /** The aliases that accept writes, from an {@code _alias} response. */
     static TreeSet<String> writableAliases(JsonNode aliases) {
         TreeMap<String, List<Boolean>> flags = new TreeMap<>();
         TreeSet<String> writable = new TreeSet<>();
@@ -178,7 +183,7 @@ record ElasticsearchClusterState(
                     flags.computeIfAbsent(alias.getKey(), a -> new ArrayList<>())
                             .add(!flag.isMissingNode());
                 }));
-        // An alias of one index only, with nothing said, lets them through.
+        // An alias with a single index and no is_write_index flag accepts writes.
         flags.forEach((alias, explicit) -> {
             if (explicit.size() == 1 && !explicit.get(0)) {
                 writable.add(alias);

@@ -21,9 +21,9 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine for Elasticsearch 8 and newer. The member is the cluster: the agent beside the elected node carries out the masters'
- * orders. The other agents stand by, and kill their node if a cluster without an elected node must take no writes. A primary cluster
- * is open to clients; every other is closed to them, and fed by the consumer of a message stream.
+ * The engine for Elasticsearch 8 and newer. The member is the entire cluster, and the elected node's agent enforces its
+ * goal. The other agents are on standby, and kill their node if a cluster without an elected node must be fenced. Only
+ * a primary cluster accepts client writes; the others are fed by the consumer of a message stream.
  */
 public final class ElasticsearchEngine implements Engine {
     private static final EngineCapabilities CAPABILITIES =
@@ -39,7 +39,7 @@ public final class ElasticsearchEngine implements Engine {
     /**
      * Creates the engine, which connects at the first probe.
      *
-     * @throws org.haarbiter.common.settings.SettingsException if the certificates can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the certificates cannot be used
      */
     public ElasticsearchEngine(ElasticsearchSettings settings) {
         JsonHttpClient client = new JsonHttpClient(settings.user(), settings.password(), settings.ca());
@@ -51,7 +51,7 @@ public final class ElasticsearchEngine implements Engine {
         exitHandler.onExit(this::onProcessExit);
     }
 
-    /** Reports the death under the last probe's instance name, of which the process's instance is only a part. */
+    /** Reports the exit under the last probe's instance name, of which the process's instance is only a prefix. */
     private void onProcessExit(String instance, String evidence) {
         ExitListener currentListener = listener;
         Observation last = probe.monitor().last();
@@ -78,7 +78,7 @@ public final class ElasticsearchEngine implements Engine {
     @Override
     public boolean hasAdoptionMarker() {
         ElasticsearchClusterState cluster = probe.cluster();
-        // Only the agent beside the elected node fences the cluster.
+        // Only the elected node's agent fences the cluster.
         return cluster != null
                 && probe.aliases() != null
                 && !cluster.incarnation().isEmpty();
@@ -135,7 +135,10 @@ public final class ElasticsearchEngine implements Engine {
                 + " acknowledgements: a cluster of Elasticsearch waits for no other cluster");
     }
 
-    /** Saves nothing. Data beyond the stream stays in the cluster, since each message replaces only the data that it is about. */
+    /**
+     * Exports nothing. Data that is not in the stream stays in the cluster, since each message replaces only the data
+     * that it refers to.
+     */
     @Override
     public @Nullable ErrantTransactions exportErrantTransactions(
             String primaryPosition, Path directory, Duration timeout) {

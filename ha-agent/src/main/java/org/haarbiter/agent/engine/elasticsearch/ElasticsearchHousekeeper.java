@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Does the work that no probe and no command may wait for, on a thread of its own. */
+/** Runs, on its own thread, the background work that must not delay a probe or a command. */
 final class ElasticsearchHousekeeper implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ElasticsearchHousekeeper.class);
 
@@ -57,10 +57,10 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     private volatile String fullestDisk = "";
     private volatile boolean closed;
 
-    /** The indices whose write block the agent has set and not yet removed. Only the upkeep thread uses it. */
+    /** The indices whose write block the agent has set and not yet removed. Confined to the housekeeping thread. */
     private final TreeSet<String> blockedByAgent = new TreeSet<>();
 
-    // Only the observing thread uses these.
+    // Confined to the probe thread.
     private long nextCheckNanos = System.nanoTime();
     private long nextDiagnosisNanos = System.nanoTime();
     private long nextStartupNanos = System.nanoTime();
@@ -75,23 +75,23 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         });
     }
 
-    /** The request path for the aliases. It uses wildcards, since one missing name would turn the whole answer into an error. */
+    /** The request path for the aliases. Uses wildcards, since one missing name would fail the entire request. */
     static String aliasPath(ElasticsearchSettings settings) {
         return "/_alias/" + settings.aliases().stream().map(name -> name + "*").collect(Collectors.joining(","));
     }
 
-    /** The ids of the checkpoint documents, as JSON strings; empty where none is known. */
+    /** The ids of the checkpoint documents, as JSON strings; empty if none is known. */
     String partitions() {
         return String.join(",", partitions);
     }
 
-    /** Where a node serves clients; null while that isn't known. */
+    /** A node's client address; null while unknown. */
     @Nullable
     HostPort addressOf(String id) {
         return addresses.get(id);
     }
 
-    /** The problems that the newest check has found. */
+    /** The problems found by the latest check. */
     List<Problem> problems() {
         ConsistencyCheck activeCheck = comparison;
         Problem status = activeCheck == null ? null : activeCheck.status();
@@ -103,7 +103,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         return all;
     }
 
-    /** The reasons why the cluster mustn't be promoted automatically, from the newest check and comparison. */
+    /** The promotion blockers from the latest check and comparison. */
     List<Problem> blockers(boolean writable) {
         ConsistencyCheck activeCheck = comparison;
         String mismatch = activeCheck == null ? storedMismatch : activeCheck.mismatch();
@@ -118,15 +118,15 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         return all;
     }
 
-    /** Figures on the indices' contents, from the newest check. */
+    /** Index statistics from the latest check. */
     List<String> indexStats() {
         return indexStats;
     }
 
     /**
-     * The primary shards that have no node, as text to append to a sentence about missing shards; empty until they are known.
+     * The unassigned primary shards, as text to append to a message about missing shards; empty until they are known.
      *
-     * @param missing whether any shards are missing now
+     * @param missing whether any shards are currently missing
      */
     String missingShards(boolean missing) {
         shardsMissing = missing;
@@ -141,13 +141,13 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         return fullestDisk;
     }
 
-    /** The cluster's priority: 0 while a cluster that has come back isn't known to hold the primary's data. */
+    /** The cluster's priority: 0 until a rejoined cluster is verified to have the primary's data. */
     int priority() {
         ConsistencyCheck activeCheck = comparison;
         return activeCheck == null || activeCheck.passed() ? Observation.DEFAULT_PRIORITY : 0;
     }
 
-    /** Starts comparing this cluster with the primary. Repeating the call changes nothing. */
+    /** Starts comparing this cluster with the primary. Idempotent. */
     synchronized void startComparison(HostPort primary) {
         ConsistencyCheck before = comparison;
         if (before != null && before.primary().equals(primary)) {
@@ -157,7 +157,9 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         comparison = new ConsistencyCheck(settings, client, primary, () -> storedMismatch);
     }
 
-    /** Ends the comparison and drops its result, which is void once the cluster takes writes, is fenced or was restarted. */
+    /**
+     * Stops the comparison and discards its result, which is invalid once the cluster is writable, fenced or restarted.
+     */
     synchronized void stopComparison() {
         ConsistencyCheck before = comparison;
         comparison = null;
@@ -166,7 +168,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         }
     }
 
-    /** Takes in a probe, and starts a check if one is due. Called on the observing thread. */
+    /** Processes a probe, and starts a check if one is due. Called on the probe thread. */
     void onProbe(ElasticsearchProbe.NodeProcess node, ElasticsearchClusterState state, boolean adopted) {
         storedMismatch = state.mismatch();
         addresses.keySet().retainAll(state.nodeNames().keySet());
@@ -179,7 +181,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         }
         boolean elected = state.electedNodeId().equals(node.id());
         if (adopted && elected && state.incarnation().isEmpty()) {
-            // It must be brought up first, on the same thread.
+            // startShards must run first, and it uses the same executor.
             return;
         }
         if (submit("checking the cluster", () -> check(elected))) {
@@ -250,14 +252,18 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                     "The agent sends its password unencrypted, also to the group's other clusters.",
                     "Enable HTTPS on all nodes, and set server.ca-file in the agents' settings."));
         }
-        // First, since without its partitions the cluster has no position, and nobody promotes it.
+        // Set the blockers before the partitions: until those are known, the cluster has no position and cannot be
+        // promoted.
         blockers = checkDurability();
         partitions = readPartitions(found);
         indexStats = readIndexStats(aliases, found);
         problems = List.copyOf(found);
     }
 
-    /** Reports restricted shard allocation. A rolling restart may leave it behind, and it shows only when nodes are lost. */
+    /**
+     * Reports restricted shard allocation. A rolling restart may leave it set, and it has no visible effect until a
+     * node is lost.
+     */
     private void checkAllocation(List<Problem> found) throws HttpClientException {
         JsonNode clusterSettings =
                 request("GET", "/_cluster/settings?flat_settings=true&filter_path=persistent,transient", "");
@@ -274,7 +280,10 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         }
     }
 
-    /** One problem for each index that loses acknowledged writes in a crash, though the checkpoint says that they are applied. */
+    /**
+     * One problem for each index that would lose acknowledged writes in a crash, although the checkpoint marks them as
+     * applied.
+     */
     private List<Problem> checkDurability() throws HttpClientException {
         JsonNode response;
         try {
@@ -308,7 +317,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         return List.copyOf(found);
     }
 
-    /** The counts of each index behind the aliases, which can be compared with another cluster's. */
+    /** The counts of each index behind the aliases, for comparison with another cluster's. */
     private List<String> readIndexStats(JsonNode aliases, List<Problem> found) {
         TreeSet<String> indices = ElasticsearchClusterState.indicesOf(settings.aliases(), aliases);
         if (indices.isEmpty()) {
@@ -432,15 +441,15 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     }
 
     /**
-     * Brings the cluster up after all nodes were down at once: closes it first, then lets its shards come up. Called on the observing
-     * thread of the elected node's agent, and only after adoption.
+     * Starts the cluster after a full restart: disables client writes, then allows the shards to start. Called on the
+     * probe thread of the elected node's agent, and only after adoption.
      *
-     * @param inService true if shards are already active: no agent has seen the cluster before, or nothing held them back. The cluster
-     *     isn't closed then
+     * @param inService true if shards are already active, because no agent has seen the cluster before or nothing held
+     *     them back. Writes are then not disabled
      */
     void startShards(ElasticsearchClusterState state, boolean inService) {
         long nanos = System.nanoTime();
-        // The agents' own order is taken back below, where nothing can be written yet.
+        // The agents' own block is removed below, while no write is possible yet.
         boolean possible = state.otherWriteBlock().isEmpty() && !(inService && state.readOnly());
         if (!possible || nanos - nextStartupNanos < 0) {
             return;
@@ -459,7 +468,8 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             }
             if (!inService) {
                 if (state.readOnly()) {
-                    // Under it nothing else could be changed, and nothing can be written while no shard is there.
+                    // The block prevents all other changes. Removing it is safe, since no shard is active to accept a
+                    // write.
                     put("/_cluster/settings", ElasticsearchOperations.readOnlyBody(false));
                 }
                 ElasticsearchOperations.setAliasesWritable(
@@ -482,8 +492,8 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     }
 
     /**
-     * Rejects the writes that wait for a shard; once refused, they are gone. They found their index through an alias that was open then,
-     * and would be admitted as soon as the shard is there.
+     * Rejects the writes that are waiting for a shard. They resolved their index through an alias that was writable at
+     * the time, and would be admitted as soon as the shard starts.
      */
     private void rejectPendingWrites(ElasticsearchClusterState state) throws HttpClientException {
         TreeSet<String> indices =
@@ -509,7 +519,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                 > 0) {
             return "";
         }
-        // Stored even if this node's own value would do: the next elected node may have 0 in its file.
+        // Store it even if this node's own value is sufficient: the next elected node may have 0 in its file.
         int nodeDefault = setting(stored, "defaults", ElasticsearchClusterState.INITIAL_RECOVERIES)
                 .asInt(0);
         return ",\"" + ElasticsearchClusterState.INITIAL_RECOVERIES + "\":"
@@ -535,9 +545,9 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     }
 
     /**
-     * Starts the work on the upkeep thread.
+     * Starts the task on the housekeeping thread.
      *
-     * @return false if other work is under way
+     * @return false if another task is running
      */
     private boolean submit(String description, Task action) {
         if (closed || !busy.compareAndSet(false, true)) {

@@ -26,9 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out commands. A cluster is closed to clients by leaving their aliases without a write index. That is one change of the
- * cluster's state, and the cluster keeps it. It doesn't hold up the stream's consumer, which writes to the indices behind the
- * aliases. A fence adds the block that refuses every write.
+ * Executes engine commands. Client writes are disabled by leaving the aliases without a write index, which is a single
+ * persistent cluster state update. This does not block the stream's consumer, which writes directly to the indices. A
+ * fence also sets the cluster block that rejects all writes.
  */
 final class ElasticsearchOperations {
     private static final Logger LOG = LoggerFactory.getLogger(ElasticsearchOperations.class);
@@ -41,8 +41,8 @@ final class ElasticsearchOperations {
     private static final int MAX_NAME_BYTES = 255;
 
     /**
-     * The request bodies that lift an operator's write block. Each has one setting: under the block, OpenSearch takes no request with
-     * two.
+     * The request bodies that remove an operator's write block. Each has one setting, because under the block
+     * OpenSearch rejects a request with two.
      */
     private static final List<String> CLEAR_OPERATOR_BLOCK = List.of(
             "{\"persistent\":{\"" + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + "\":null}}",
@@ -72,15 +72,15 @@ final class ElasticsearchOperations {
         this.exitHandler = exitHandler;
     }
 
-    /** The request body that sets or lifts the block on every write. */
+    /** The request body that sets or removes the cluster-wide write block. */
     static String readOnlyBody(boolean enabled) {
         return "{\"persistent\":{\"" + ElasticsearchClusterState.READ_ONLY + "\":" + (enabled ? "true" : "null") + "}}";
     }
 
     /**
-     * Opens or closes all aliases in one step.
+     * Enables or disables writes through all aliases in one step.
      *
-     * @throws HttpClientException where it isn't known that every node has heard of it
+     * @throws HttpClientException if the request fails, or if not every node acknowledges that writes are disabled
      */
     static void setAliasesWritable(
             ElasticsearchSettings settings, JsonHttpClient client, boolean writable, long deadline)
@@ -118,17 +118,20 @@ final class ElasticsearchOperations {
             }
             return;
         }
-        // A node that hasn't heard of it yet only turns clients away a little longer.
+        // Enabling needs no acknowledgement: a node that lags only rejects clients a little longer.
         String description = WRITE_INDEX + "=" + writable + " for alias " + String.join(", ", changed);
         updateClusterState(settings, client, "POST", "/_aliases", request.toString(), description, !writable, deadline);
     }
 
-    /** The indices whose {@code is_write_index} must be set to open or close an alias; empty if the alias doesn't exist. */
+    /**
+     * The indices whose {@code is_write_index} must be set to enable or disable writes through an alias; empty if the
+     * alias does not exist.
+     */
     private static List<String> indicesToChange(String alias, JsonNode aliases, boolean writable) {
         List<String> indices = new ArrayList<>(ElasticsearchClusterState.indicesOf(List.of(alias), aliases));
         indices.sort(OLDEST_FIRST);
-        // Indices that are closed already are left alone: an archived index may be read-only, and would reject the
-        // whole request.
+        // Skip indices whose flag is already false: an archived index may be read-only, and would fail the entire
+        // request.
         List<String> writeIndices = indices.stream()
                 .filter(index -> aliases.path(index)
                         .path("aliases")
@@ -136,21 +139,24 @@ final class ElasticsearchOperations {
                         .path(WRITE_INDEX)
                         .asBoolean(!writable))
                 .toList();
-        // After a rollover the newest index takes the writes. Closing it again confirms that every node has the change.
+        // After a rollover the newest index is the write index. Disabling it again confirms that every node has the
+        // change.
         return writeIndices.isEmpty() && !indices.isEmpty() ? List.of(indices.get(indices.size() - 1)) : writeIndices;
     }
 
-    /** The sort key that orders index names by their numbers: a rollover of {@code orders-1} makes {@code orders-000002}. */
+    /**
+     * The sort key that orders index names numerically: a rollover of {@code orders-1} creates {@code orders-000002}.
+     */
     private static String numericSortKey(String index) {
         return NUMBER.matcher(index)
                 .replaceAll(number -> "0".repeat(MAX_NAME_BYTES - number.group().length()) + number.group());
     }
 
     /**
-     * Sends a change of the cluster's state, and logs it.
+     * Sends and logs a cluster state update.
      *
      * @param description the change, for the log
-     * @param requireAck true if every node must have heard of the change in time
+     * @param requireAck true if every node must acknowledge the change in time
      */
     private static void updateClusterState(
             ElasticsearchSettings settings,
@@ -183,7 +189,7 @@ final class ElasticsearchOperations {
         }
     }
 
-    /** Changes settings of the cluster or of indices, and logs that. */
+    /** Updates cluster or index settings, and logs the change. */
     static void put(ElasticsearchSettings settings, JsonHttpClient client, String path, String body, long deadline)
             throws HttpClientException {
         updateClusterState(settings, client, "PUT", path, body, body, false, deadline);
@@ -199,7 +205,7 @@ final class ElasticsearchOperations {
             if (state != null && state.readOnly()) {
                 return;
             }
-            // Of a cluster that has nobody elected, or of a node that hangs.
+            // The cluster has no elected node, or this node is hung.
             exitHandler.kill(
                     node.process(), "its cluster must take no writes, and it can't be told so: node " + node.name());
             return;
@@ -214,11 +220,12 @@ final class ElasticsearchOperations {
                 if (forbidden) {
                     ElasticsearchClusterState current = fetchState(deadline);
                     if (current.readOnly()) {
-                        // Under the order nothing can be changed, and it can't be given again.
+                        // The agents' block is already set. It prevents all changes, including setting it again.
                         housekeeper.stopComparison();
                         return;
                     }
-                    // A person's order gives way to the agents' own: its end would open what is behind it.
+                    // Replace an operator's block with the agents' own: removing the operator's later would enable
+                    // writes.
                     for (String body : current.otherWriteBlock().isEmpty() ? List.<String>of() : CLEAR_OPERATOR_BLOCK) {
                         put(settings, client, "/_cluster/settings", body, deadline);
                     }
@@ -256,7 +263,7 @@ final class ElasticsearchOperations {
         exitHandler.kill(node.process(), "the cluster couldn't be told in time to take no writes: " + problem);
     }
 
-    /** Fetches the cluster's state anew: the last probe may be older than the block that is in the way. */
+    /** Fetches the current cluster state, since the last probe may predate the block that rejected the request. */
     private ElasticsearchClusterState fetchState(long deadline) throws HttpClientException {
         return ElasticsearchClusterState.of(
                 client.request(
@@ -270,8 +277,8 @@ final class ElasticsearchOperations {
     }
 
     /**
-     * Refuses new writes, without waiting for those under way. Clients put a write into the stream before they send it here. So from now
-     * on the stream's end includes all that this cluster may still acknowledge.
+     * Rejects new writes, without waiting for those in flight. Clients append a write to the stream before they send it
+     * here, so from now on the stream's end includes every write that this cluster may still acknowledge.
      *
      * @return the updated observation; null if there was none before
      */
@@ -279,7 +286,7 @@ final class ElasticsearchOperations {
     Observation drain(long deadline) throws EngineException {
         String operation = "refusing new writes";
         requireElected(operation);
-        // Where it fails, writes are open again.
+        // A failed drain enables writes again.
         probe.monitor().writability().beginEnablingWrites();
         try {
             disableWritesUnlessFenced(deadline);
@@ -300,7 +307,10 @@ final class ElasticsearchOperations {
         }
     }
 
-    /** A drain that outlasts the lease is followed by a fence. Under its block no alias can be changed, and none needs to be. */
+    /**
+     * A drain that outlasts the lease is followed by a fence, whose block makes alias changes impossible and
+     * unnecessary.
+     */
     private void disableWritesUnlessFenced(long deadline) throws HttpClientException {
         try {
             setAliasesWritable(settings, client, false, deadline);
@@ -311,7 +321,7 @@ final class ElasticsearchOperations {
         }
     }
 
-    /** Waits until all writes that were admitted before this call have ended on the nodes. */
+    /** Waits until all writes admitted before this call have finished on the nodes. */
     private void awaitInFlightWrites(long deadline) throws HttpClientException {
         TreeSet<String> pending = inFlightWrites(deadline);
         while (!pending.isEmpty()) {
@@ -323,7 +333,7 @@ final class ElasticsearchOperations {
         }
     }
 
-    /** The writes that are under way, by their tasks. */
+    /** The task IDs of the writes in flight. */
     private TreeSet<String> inFlightWrites(long deadline) throws HttpClientException {
         JsonNode tasks = client.request(
                 settings.address(),
@@ -357,7 +367,7 @@ final class ElasticsearchOperations {
     void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
         String operation = "opening writes";
         requireElected(operation);
-        // Releasing the shards closes the aliases, so it must come first.
+        // Releasing the shards disables writes through the aliases, so it must come first.
         while (probe.shardsHeld()) {
             if (System.nanoTime() - deadline >= 0) {
                 throw new EngineException(operation + ": the cluster's shards have not been started yet");
@@ -368,7 +378,7 @@ final class ElasticsearchOperations {
         try {
             ElasticsearchClusterState state = probe.cluster();
             if (state != null && state.readOnly()) {
-                // The stream's consumer may have something to add.
+                // The stream's consumer may still have messages to apply.
                 clearReadOnly(operation, deadline);
             }
             awaitApplied(request.targetPosition(), deadline);
@@ -405,8 +415,8 @@ final class ElasticsearchOperations {
     }
 
     /**
-     * Lifts the agents' write block. Throws if aliases are open: they can't be changed under the block, and lifting it would admit
-     * clients at once.
+     * Removes the agents' write block. Throws if any alias is writable: aliases cannot be changed under the block, and
+     * removing it would admit client writes immediately.
      */
     private void clearReadOnly(String operation, long deadline) throws EngineException, HttpClientException {
         JsonNode aliases =

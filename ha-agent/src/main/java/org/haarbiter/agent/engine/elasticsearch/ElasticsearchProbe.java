@@ -32,17 +32,17 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.jspecify.annotations.Nullable;
 
-/** Asks a node how it is, and the elected node also about its cluster. One thread probes; any thread may ask what was seen. */
+/** Probes a node and, if it is the elected node, its cluster. One thread probes; any thread may read the results. */
 final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodeProcess>, AutoCloseable {
     private static final Pattern JAVA = Pattern.compile("java");
 
-    /** A request that hangs is asked again after so long. */
+    /** A hung request is retried after this time. */
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
-    /** The stream's consumer has to give a sign of life at least this often. */
+    /** The maximum interval between checkpoint writes by the stream's consumer. */
     static final long CONSUMER_TIMEOUT_MILLIS = 5_000;
 
-    /** The answers of one probe. Only the elected node gives the last three. */
+    /** The responses of one probe. The last three are present only on the elected node. */
     private record Responses(
             @Nullable JsonNode local,
             ElasticsearchClusterState cluster,
@@ -50,7 +50,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             @Nullable JsonNode health,
             @Nullable JsonNode checkpoints) {}
 
-    /** The process that serves the node. */
+    /** The node and its process. */
     record NodeProcess(ServerProcess process, String id, String name, String version) {}
 
     private final ElasticsearchSettings settings;
@@ -62,10 +62,10 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
 
     private volatile @Nullable ElasticsearchClusterState cluster;
 
-    /** The newest probe's answer to {@code _alias}; null while another node is elected. */
+    /** The latest probe's {@code _alias} response; null while another node is elected. */
     private volatile @Nullable JsonNode aliases;
 
-    /** The source that the cluster was told to follow; null if it hasn't been told yet. */
+    /** The source from the last follow command; null if there has been none. */
     private volatile @Nullable HostPort source;
 
     private volatile boolean sendsAcks = true;
@@ -73,18 +73,18 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
     private volatile boolean adopted;
     private volatile boolean shardsHeld;
 
-    // Only the observing thread uses these.
+    // Confined to the probe thread.
     private @Nullable CompletableFuture<Responses> outstanding;
 
     private long masterlessSinceNanos;
 
     /**
-     * Stands in for the incarnation before adoption, when the agent may not store one. The same value is stored afterwards, so adoption
-     * doesn't look like a restart.
+     * Substitutes for the incarnation before adoption, when the agent may not store one. The same value is stored
+     * later, so adoption does not look like a restart.
      */
     private String provisionalIncarnation = "";
 
-    /** The node has been part of a cluster with an elected node since its process began. */
+    /** True if the node has been in a cluster with an elected node since its process started. */
     private boolean joined;
 
     ElasticsearchProbe(
@@ -96,7 +96,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         this.client = client;
         this.exitHandler = exitHandler;
         this.housekeeper = housekeeper;
-        // A Java process always gets processor time, also while it hangs: that earns it no longer limit.
+        // A JVM uses CPU time even while it is hung, so CPU activity does not extend the timeout.
         this.monitor = new ServerMonitor<>(
                 settings.address(), this, settings.probeTimeoutMillis(), settings.probeTimeoutMillis());
     }
@@ -111,7 +111,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         return cluster;
     }
 
-    /** This node is the elected one, as far as was last seen. */
+    /** True if this node was the elected node at the last probe. */
     boolean isElected() {
         NodeProcess node = monitor.server();
         ElasticsearchClusterState state = cluster;
@@ -210,13 +210,15 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         String ids = housekeeper.partitions();
         CompletableFuture<@Nullable JsonNode> documents = ids.isEmpty()
                 ? CompletableFuture.completedFuture(null)
-                // Without its shard, as after a restart of all nodes, this says what it can't read.
+                // If the shard is unavailable, as after a full restart, the response lists the documents that cannot be
+                // read.
                 : client.send(
                                 settings.address(),
                                 "POST",
                                 Checkpoints.path(settings),
                                 Checkpoints.requestBody(ids),
-                                // Only this may need another node: one that hangs says nothing about this one.
+                                // Only this request may involve another node, whose hang must not count against this
+                                // one.
                                 Duration.ofMillis(settings.probeTimeoutMillis() / 2))
                         .handle((found, failure) -> failure == null ? found : null);
         return aliases.thenCombine(health, (a, h) -> new Responses(identity, clusterState, a, h, null))
@@ -233,15 +235,15 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         return ids.hasNext() ? ids.next() : "";
     }
 
-    /** Finds the process that has answered. */
+    /** Identifies the process that responded. */
     private void attachProcess(JsonNode local) throws ProbeException {
         String id = idOf(local);
         JsonNode node = local.path("nodes").path(id);
         int pid = node.path("jvm").path("pid").asInt(0);
         try {
             ServerProcess process = ServerProcess.of(pid);
-            // A pid from another namespace may be that of a proxy or service manager here, which listens at the port
-            // too.
+            // A pid from another namespace may belong to a local proxy or service manager that also listens on the
+            // port.
             if (!ProcessTable.isRunning(pid, JAVA)
                     || !process.listensAt(settings.address().port(), "elasticsearch")) {
                 process.close();
@@ -279,7 +281,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             provisionalIncarnation = clusterState.electedEphemeralId();
         }
         if (before != null && !incarnationBefore.equals(incarnation(clusterState))) {
-            // All its nodes were down at once: what they hadn't written to disk yet is gone.
+            // A full cluster restart loses data that was not yet written to disk.
             housekeeper.stopComparison();
         }
         cluster = clusterState;
@@ -293,7 +295,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             String detail = "its cluster has had no elected node for " + masterlessMillis + " ms";
             ServerState state =
                     masterlessMillis < settings.electionTimeoutMillis() ? ServerState.RUNNING : ServerState.HUNG;
-            // It takes no writes then, and would again with the next one: that one's agent sees to it.
+            // The cluster accepts no writes until the next election; the agent of the node elected then is responsible
+            // for it.
             return observation(node, clusterState, joined ? state : ServerState.STARTING, detail, false, List.of());
         }
         masterlessSinceNanos = 0;
@@ -309,7 +312,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         TreeSet<String> writableAliases = ElasticsearchClusterState.writableAliases(aliasResponse);
         writableAliases.retainAll(settings.aliases());
         int primaries = health.path("active_primary_shards").asInt(0);
-        // OpenSearch doesn't count them.
+        // OpenSearch does not report this count.
         int missing = health.path("unassigned_primary_shards")
                 .asInt(health.path("status").asText().equals("red") ? 1 : 0);
         boolean shardsOnHold = clusterState.incarnation().isEmpty() && primaries == 0;
@@ -323,7 +326,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         boolean writable =
                 !writableAliases.isEmpty() && !clusterState.readOnly() && clusterState.recovered() && !shardsOnHold;
         TreeSet<String> servedIndices = ElasticsearchClusterState.indicesOf(settings.aliases(), aliasResponse);
-        // A cluster that somebody had made read-only before any agent knew it can't be given an incarnation.
+        // An incarnation cannot be stored in a cluster that an operator made read-only before any agent saw it.
         boolean identified = !incarnation(clusterState).isEmpty() || (clusterState.hasWriteBlock() && primaries > 0);
         if (!clusterState.recovered() || !identified) {
             state = ServerState.STARTING;
@@ -333,8 +336,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         } else {
             List<Problem> rejections = rejections(clusterState, servedIndices, writable);
             List<String> causes = new ArrayList<>(describeUnassigned(shardsOnHold ? 0 : missing));
-            // Under the arbiter's own order neither Elasticsearch nor a person can take them back: it must be let in
-            // first.
+            // Under the arbiter's own block, neither Elasticsearch nor an operator can remove the other blocks, so the
+            // cluster must be allowed to rejoin first.
             if (clusterState.readOnly()) {
                 problems.addAll(rejections);
             } else {
@@ -378,7 +381,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                         + " (GET _cluster/allocation/explain says why)");
     }
 
-    /** A problem as the evidence for the server's state. */
+    /** Formats a problem as the detail of the server's state. */
     private static String detail(Problem problem) {
         return problem.message() + " " + problem.remedy();
     }
@@ -390,7 +393,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 "Run PUT _cluster/settings with null for " + ElasticsearchClusterState.READ_ONLY_ALLOW_DELETE + ".");
     }
 
-    /** The reasons why indices refuse writes, other than missing shards and the agents' own write block. */
+    /** The reasons why indices reject writes, other than missing shards and the agents' own write block. */
     private List<Problem> rejections(
             ElasticsearchClusterState clusterState, TreeSet<String> servedIndices, boolean writable) {
         TreeSet<String> managedIndices = new TreeSet<>(servedIndices);

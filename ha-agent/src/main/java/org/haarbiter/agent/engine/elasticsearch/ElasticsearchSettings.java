@@ -14,19 +14,20 @@ import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for reaching the node beside the agent, and the parts of its cluster that belong to the group.
+ * The connection settings for the local node, and the parts of its cluster that belong to the group.
  *
- * @param address where the node serves clients, and the agent
- * @param user the agent's account; null if the cluster has no security
- * @param password the account's password; null as above
- * @param ca the certificates of the authorities that may issue the nodes' certificates, in PEM; null if nodes speak HTTP without TLS
- * @param aliases the names through which clients write: closed on every cluster but the primary. The stream's consumer writes to the
- *     indices behind them. At least one
- * @param checkpointIndex the index in which the stream's consumer records its position, a document for each partition
- * @param probeTimeoutMillis the node counts as hung when it has answered nothing for so long, at least 100 ms
- * @param electionTimeoutMillis a cluster without an elected node for so long counts as hung, at least 100 ms
+ * @param address the node's address for clients and the agent
+ * @param user the agent's account; null if the cluster has security disabled
+ * @param password the account's password; null if {@code user} is null
+ * @param ca the CA certificates that the nodes' certificates are verified against, in PEM; null if the nodes use plain
+ *     HTTP
+ * @param aliases the aliases through which clients write, at least one; writable only on the primary. The stream's
+ *     consumer writes to the indices behind them
+ * @param checkpointIndex the index in which the stream's consumer records its position, one document per partition
+ * @param probeTimeoutMillis the node counts as hung after this time without a response; at least 100 ms
+ * @param electionTimeoutMillis the cluster counts as hung after this time without an elected node; at least 100 ms
  * @param processPollIntervalMillis how often the process is checked, 1 to 1000 ms
- * @param secure true if the agent authenticates itself to the masters, so that its cluster should be as careful
+ * @param secure true if the agent authenticates to the masters, in which case its cluster should be secured too
  */
 public record ElasticsearchSettings(
         HostPort address,
@@ -41,22 +42,19 @@ public record ElasticsearchSettings(
         boolean secure)
         implements EngineSettings {
 
-    /** Elasticsearch's rule for names, without what would have to be escaped in a URL or in JSON. */
+    /** Elasticsearch's naming rule, excluding characters that need escaping in a URL or in JSON. */
     private static final Pattern INDEX_NAME = Pattern.compile("[a-z0-9][a-z0-9._-]{0,254}");
 
-    /**
-     * The least default time after which a Java server counts as hung. Garbage collection stalls it for longer than other servers are
-     * given.
-     */
+    /** The minimum default probe timeout for a JVM, whose GC pauses exceed the timeout for other servers. */
     private static final int MIN_JVM_PROBE_TIMEOUT_MILLIS = 1_500;
 
     /**
-     * The least default time for fencing a cluster. A fence is two changes of the cluster's state, each of 150 to 400 ms under load. A
-     * node that isn't told in time is killed.
+     * The minimum default fence budget. A fence is two cluster state updates of 150 to 400 ms each under load. If they
+     * do not complete in time, the node is killed.
      */
     private static final int CLUSTER_FENCE_MILLIS = 1_200;
 
-    /** Copies the list and checks the rest; throws {@link IllegalArgumentException} with the offending value. */
+    /** Copies the list and validates the values; throws {@link IllegalArgumentException} with the offending value. */
     public ElasticsearchSettings {
         aliases = List.copyOf(aliases);
         if (aliases.isEmpty()) {
@@ -67,7 +65,7 @@ public record ElasticsearchSettings(
         ServerTimeouts.requireAtLeast("process-poll-interval-millis", processPollIntervalMillis, 1);
     }
 
-    /** Reads the section {@code server}, and notes each mistake there. */
+    /** Reads the {@code server} section, and records each error in it. */
     public static ElasticsearchSettings read(SettingsSection section, EngineContext context) {
         Timing timing = context.timing();
         Credentials credentials = section.has("credentials-file")

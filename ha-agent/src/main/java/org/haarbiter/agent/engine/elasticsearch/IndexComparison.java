@@ -13,19 +13,21 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the indices, alias properties and mapped fields that the primary has and this cluster lacks. It remembers what the primary last
- * had, so a difference outlives the primary and still clears when this cluster is fixed. While neither cluster's state changes, a round
- * costs one small request to each. Confined to one thread.
+ * Finds the primary's indices, alias properties and mapped fields that this cluster is missing. Retains the primary's
+ * last known state, so a difference is still reported after the primary fails, and clears when this cluster is fixed.
+ * While neither cluster's state changes, a round costs one small request to each. Not thread-safe.
  */
 final class IndexComparison {
     private static final long REQUEST_TIMEOUT_NANOS = 5_000_000_000L;
 
-    /** Bounds memory: no further mappings are read while so many fields are missing. */
+    /** Bounds memory: no further mappings are read while this many fields are missing. */
     private static final int MAX_MISSING_FIELDS = 5_000;
 
     private static final List<String> ALIAS_PROPERTIES = List.of("filter", "index_routing", "search_routing");
 
-    /** The parameters that decide what a search finds. Others are ignored, since versions print different defaults for them. */
+    /**
+     * The parameters that affect search results. Others are ignored, since versions print different defaults for them.
+     */
     private static final List<String> FIELD_PARAMETERS =
             List.of("analyzer", "search_analyzer", "normalizer", "format", "path", "index", "enabled");
 
@@ -39,8 +41,8 @@ final class IndexComparison {
     private record Indices(String stateUuid, TreeMap<String, Index> byName) {}
 
     /**
-     * The fields of the primary's index {@code there} that were not found here yet, as definitions by path. {@code conflicts} are those
-     * among them that the local index maps differently.
+     * The fields of {@code primaryIndex} not yet found in this cluster, as definitions by path. {@code conflicts} are
+     * those that the local index maps differently.
      */
     private record Missing(Index primaryIndex, TreeMap<String, String> fields, TreeSet<String> conflicts) {}
 
@@ -58,7 +60,7 @@ final class IndexComparison {
     private Indices localIndices = new Indices("", new TreeMap<>());
     private Indices primaryIndices = new Indices("", new TreeMap<>());
 
-    /** True if either cluster has changed since the missing fields were last looked for. */
+    /** True if either cluster has changed since the missing fields were last checked. */
     private boolean changed;
 
     IndexComparison(ElasticsearchSettings settings, JsonHttpClient client, HostPort primary) {
@@ -67,7 +69,7 @@ final class IndexComparison {
         this.primary = primary;
     }
 
-    /** Reads what has changed on the primary. After a failure, what was known before still counts. */
+    /** Reads the changes on the primary. After a failure, the last known state remains in use. */
     void readPrimary() throws HttpClientException {
         Indices current = read(primary, primaryIndices);
         if (current.byName().isEmpty()) {
@@ -89,7 +91,7 @@ final class IndexComparison {
                         index.getKey(),
                         new Missing(index.getValue(), fields == null ? new TreeMap<>() : fields, new TreeSet<>()));
                 changed = true;
-                // At once, so that only one whole mapping is in memory.
+                // Immediately, so that only one full mapping is in memory.
                 removeMapped(index.getKey(), index.getKey());
             }
         }

@@ -1,3 +1,3 @@
-/** Elasticsearch 8 and newer: the member is a cluster, and an agent is beside each of its nodes. */
+/** Elasticsearch 8 and newer: the member is an entire cluster, with one agent per node. */
 @org.jspecify.annotations.NullMarked
 package org.haarbiter.agent.engine.elasticsearch;

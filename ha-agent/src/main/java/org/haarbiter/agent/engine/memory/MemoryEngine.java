@@ -37,11 +37,11 @@ public final class MemoryEngine implements Engine {
     private final MemoryServer server;
     private final ServerMonitor<MemoryProcess> monitor;
 
-    /** The engine of one server. */
+    /** Creates the engine for one server. */
     public MemoryEngine(MemoryFleet fleet, MemoryServer server) {
         this.fleet = fleet;
         this.server = server;
-        // Nothing in memory is slow: a server that doesn't answer at once hangs.
+        // An in-memory server is never slow, so one that does not respond immediately is hung.
         this.monitor = new ServerMonitor<>(server.address(), new MemoryProbe(), 0, 0);
     }
 
@@ -64,7 +64,7 @@ public final class MemoryEngine implements Engine {
 
         @Override
         public void send() {
-            // The answer is there when it is read.
+            // The response is computed in read.
         }
 
         @Override
@@ -93,7 +93,7 @@ public final class MemoryEngine implements Engine {
 
         @Override
         public void recheckProcess() {
-            // The server tells of its death by itself.
+            // The server reports its own exit.
         }
 
         @Override

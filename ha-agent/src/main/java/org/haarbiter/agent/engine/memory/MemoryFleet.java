@@ -10,16 +10,16 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Servers that replicate to each other in memory. They behave as a MySQL group with semi-synchronous replication does. They start
- * fenced, number their transactions, stream them to their replicas, and make a commit wait for acknowledgements. Thread-safe; one
- * lock for the whole fleet.
+ * In-memory servers that behave like a MySQL group with semi-sync replication. They start fenced, number their
+ * transactions, stream them to their replicas, and make commits wait for acks. Thread-safe, with one lock for the
+ * entire fleet.
  */
 public final class MemoryFleet {
     final ReentrantLock lock = new ReentrantLock();
     final Condition changed = lock.newCondition();
     private final TreeMap<HostPort, MemoryServer> servers = new TreeMap<>();
 
-    /** Adds a server that runs and is fenced. */
+    /** Adds a running, fenced server. */
     public MemoryServer add(HostPort address) {
         lock.lock();
         try {
@@ -36,7 +36,7 @@ public final class MemoryFleet {
         return address == null ? null : servers.get(address);
     }
 
-    /** The replicas that receive from this source now. Call under the lock. */
+    /** The replicas currently receiving from this source. Call with the lock held. */
     List<MemoryServer> replicasOf(MemoryServer source) {
         List<MemoryServer> replicas = new ArrayList<>();
         for (MemoryServer server : servers.values()) {
@@ -47,7 +47,7 @@ public final class MemoryFleet {
         return replicas;
     }
 
-    /** Lets every receiver catch up with its source, as far as it can be reached. Under the lock. */
+    /** Lets every replica catch up with its source, if reachable. Call with the lock held. */
     void replicate() {
         boolean progressed = true;
         while (progressed) {
@@ -62,7 +62,7 @@ public final class MemoryFleet {
         changed.signalAll();
     }
 
-    /** Waits until the condition holds. Under the lock. */
+    /** Waits until the condition holds. Call with the lock held. */
     boolean await(java.util.function.BooleanSupplier condition, long millis) throws InterruptedException {
         long remainingNanos = TimeUnit.MILLISECONDS.toNanos(millis);
         while (!condition.getAsBoolean()) {

@@ -5,9 +5,9 @@ import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of a {@link MemoryServer}, in the place of a process.
+ * One run of a {@link MemoryServer}, simulating a process.
  *
- * @param pid the number of the server's start, from 1
+ * @param pid the server's start count, from 1
  */
 record MemoryProcess(MemoryServer server, int pid) implements WatchedProcess {
     static final String EXIT_REASON = "killed in memory";

@@ -9,7 +9,7 @@ import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** One server of a {@link MemoryFleet}. The methods for tests are public; an agent acts through {@link MemoryEngine}. */
+/** One server of a {@link MemoryFleet}. The public methods are for tests; an agent uses {@link MemoryEngine}. */
 public final class MemoryServer {
 
     /** A committed transaction. */
@@ -53,9 +53,9 @@ public final class MemoryServer {
     }
 
     /**
-     * Performs a client's write, and waits until it is acknowledged.
+     * Performs a client write and waits until it is acknowledged.
      *
-     * @return false if the write was refused, or no acknowledgement came in time: its outcome is unknown then
+     * @return false if the write was rejected, or was not acknowledged in time, in which case its outcome is unknown
      */
     public boolean write(String payload, long timeoutMillis) throws InterruptedException {
         fleet.lock.lock();
@@ -95,7 +95,7 @@ public final class MemoryServer {
         }
     }
 
-    /** Ends the server's process. */
+    /** Kills the server process. */
     public void kill() {
         List<ExitListener> listeners = new ArrayList<>();
         String instance = instance();
@@ -108,7 +108,7 @@ public final class MemoryServer {
         listeners.forEach(listener -> listener.onExit(instance, MemoryProcess.EXIT_REASON));
     }
 
-    /** Restarts the server's process: fenced, with all that it had committed. */
+    /** Restarts the server process fenced, with all committed transactions. */
     public void restart() {
         locked(() -> {
             startCount++;
@@ -130,7 +130,7 @@ public final class MemoryServer {
         locked(() -> state = ServerState.RUNNING);
     }
 
-    /** Cuts the server off from the other servers, or connects it to them again. */
+    /** Partitions the server from the other servers, or heals the partition. */
     public void setPartitioned(boolean isolated) {
         locked(() -> partitioned = isolated);
     }
@@ -144,7 +144,7 @@ public final class MemoryServer {
         return new MemoryProcess(this, startCount);
     }
 
-    /** The state of the present run; an earlier run is dead. */
+    /** The state of the given run; an earlier run is dead. */
     ServerState stateOf(MemoryProcess process) {
         fleet.lock.lock();
         try {
@@ -167,12 +167,12 @@ public final class MemoryServer {
         return executed;
     }
 
-    /** The transactions that the server has committed, in order. Call under the lock. */
+    /** The committed transactions, in order. Call with the lock held. */
     List<Transaction> history() {
         return history;
     }
 
-    /** Takes over all data of the other server, and follows no source afterwards. Call under the lock. */
+    /** Replaces all data with the other server's, and removes the source. Call with the lock held. */
     void cloneFrom(MemoryServer other) {
         history.clear();
         history.addAll(other.history);

@@ -1,4 +1,4 @@
-/** Database servers that live in this process's memory: the engine SPI's reference, for tests of everything above it. */
+/** In-memory database servers: the reference implementation of the engine SPI, for testing the layers above it. */
 @NullMarked
 package org.haarbiter.agent.engine.memory;
 

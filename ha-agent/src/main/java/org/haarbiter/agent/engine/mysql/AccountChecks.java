@@ -8,12 +8,15 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
 /**
- * The accounts of a MySQL or MariaDB server. Accounts are replicated, but a replica lacks one that was created without logging, or
- * before the replica was loaded. That account's clients are then refused after a switch, and a later {@code ALTER USER} stops the
- * replica.
+ * Checks the accounts of a MySQL or MariaDB server. Accounts are replicated, but a replica misses any that were created
+ * with binary logging off or before the replica was provisioned. Clients of such an account are denied access after a
+ * switch, and a later {@code ALTER USER} stops replication.
  */
 final class AccountChecks {
-    /** The names of the server's own host. Accounts for them may differ between servers, and no client reaches a new primary by them. */
+    /**
+     * Loopback host names. Accounts on them may differ between servers, because no client reaches a new primary through
+     * them.
+     */
     private static final List<String> LOCAL_HOSTS = List.of("localhost", "127.0.0.1", "::1");
 
     private final String user;
@@ -31,7 +34,7 @@ final class AccountChecks {
     private boolean canSeeAccounts;
     private final TreeMap<String, String> digests = new TreeMap<>();
 
-    /** The accounts for the server's own host, each with the host names that it is for. */
+    /** The loopback accounts: user name to host names. */
     private final TreeMap<String, String> localAccounts = new TreeMap<>();
 
     /** The installed components that clients' statements may need. */
@@ -39,7 +42,7 @@ final class AccountChecks {
 
     private final SqlDialect dialect;
 
-    /** An account, which a server names as {@code 'name'@'host'}. */
+    /** An account, which the server formats as {@code 'name'@'host'}. */
     private record Grantee(String name, String host) {
         static Grantee of(String account) {
             int separator = account.lastIndexOf("'@'");
@@ -55,7 +58,6 @@ final class AccountChecks {
         }
     }
 
-    /** Creates an instance that knows no accounts yet. */
     AccountChecks(MysqlSettings settings, SqlDialect dialect) {
         this.dialect = dialect;
         this.user = settings.agent().user();
@@ -63,7 +65,10 @@ final class AccountChecks {
         this.fenceBypassPrivileges = dialect.fenceBypassPrivileges();
     }
 
-    /** The query for the accounts' rights; its result goes to {@link #read}. A digest of rights doesn't depend on their order. */
+    /**
+     * The query for the accounts' privileges; pass its result to {@link #read}. The digest is independent of privilege
+     * order.
+     */
     String sql() {
         return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA)))) AS rights,"
                 + " GROUP_CONCAT(IF(TABLE_SCHEMA='' AND PRIVILEGE_TYPE IN ('"
@@ -74,7 +79,7 @@ final class AccountChecks {
                 + " each_right GROUP BY GRANTEE ORDER BY GRANTEE";
     }
 
-    /** Reads the accounts and their rights. Reports a problem if the agent's account sees only itself. */
+    /** Reads the accounts and their privileges. Reports a problem if the agent's account sees only itself. */
     void read(QueryResult rows, String version) {
         serverKind = ConfigSnapshot.sqlKind(version);
         for (int i = 0; i < rows.size(); i++) {
@@ -83,7 +88,7 @@ final class AccountChecks {
             String name = grantee.name();
             String host = grantee.host();
             canSeeAccounts |= !name.equals(user);
-            // An installer makes one without a name for the host, whatever that is called.
+            // Installers create an anonymous account for the server's host name, which differs between servers.
             if (name.equals(user) || name.isEmpty() || SYSTEM_ACCOUNTS.contains(name)) {
                 continue;
             }
@@ -106,7 +111,7 @@ final class AccountChecks {
 
     private Problem fenceBypassProblem(String account, String privileges) {
         String remedy = "Run: REVOKE " + privileges + " ON *.* FROM " + account;
-        // No account writes on a super_read_only server, but one with SUPER may open it.
+        // No account can write while super_read_only is on, but one with SUPER can turn it off.
         return dialect == SqlDialect.MARIADB
                 ? Problem.warning(
                         ProblemCode.ACCOUNT_BYPASSES_FENCE, account + " can write on a fenced server.", remedy)
@@ -114,17 +119,17 @@ final class AccountChecks {
     }
 
     /**
-     * The queries for roles and login methods, only for use if {@link #canSeeAccounts}; their results go to {@link #readRoles}. Loading
-     * accounts from {@code SHOW GRANTS} loses the default roles and the login method. Passwords aren't compared: no digest of them may
-     * travel, and the same password has another salt on each server.
+     * The queries for roles and authentication methods; valid only if {@link #canSeeAccounts}. Pass their results to
+     * {@link #readRoles}. Recreating accounts from {@code SHOW GRANTS} loses default roles and the authentication
+     * method. Passwords are not compared: their hashes must not leave the host, and the salt differs on each server.
      */
     String rolesSql() {
         return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(WHAT))) FROM (SELECT GRANTEE, CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE,"
                 + " TABLE_SCHEMA, TABLE_NAME) AS WHAT FROM information_schema.TABLE_PRIVILEGES UNION ALL SELECT GRANTEE, CONCAT_WS(' ',"
                 + " PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME) FROM information_schema.COLUMN_PRIVILEGES"
                 + (dialect == SqlDialect.MARIADB
-                        // Not of procedures: there a replica gives rights on a new one to another account than its
-                        // source.
+                        // Routine privileges are omitted: a MariaDB replica grants them on a new routine to a different
+                        // account than its source does.
                         ? unionSelect(grantee("User", "Host"), "Role, Admin_option", "roles_mapping")
                                 + unionSelect(
                                         grantee("User", "Host"),
@@ -134,7 +139,7 @@ final class AccountChecks {
                                 + unionSelect(
                                         grantee("User", "Host"),
                                         "'login', JSON_VALUE(Priv, '$.plugin'), IFNULL(JSON_VALUE(Priv, '$.ssl_type'), 0),"
-                                                // Not there, 0 and false mean the same.
+                                                // A missing value, 0 and false are equivalent.
                                                 + " IFNULL(JSON_VALUE(Priv, '$.account_locked') IN ('1', 'true'), 0)",
                                         "global_priv")
                         : unionSelect(grantee("User", "Host"), "Db, Routine_name, Proc_priv", "procs_priv")
@@ -163,7 +168,7 @@ final class AccountChecks {
     }
 
     /**
-     * Reads the roles and login methods.
+     * Reads the roles and authentication methods.
      *
      * @param results the results of {@link #rolesSql}
      */
@@ -199,7 +204,7 @@ final class AccountChecks {
         return problems;
     }
 
-    /** The setup that the masters compare with the primary's. */
+    /** The configuration that the masters compare with the primary's. */
     ConfigSnapshot configSnapshot() {
         if (!canSeeAccounts) {
             return ConfigSnapshot.UNKNOWN;

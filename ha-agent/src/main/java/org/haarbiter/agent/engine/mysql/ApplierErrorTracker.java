@@ -6,15 +6,18 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks a lasting error that has stopped the applier. Restarting the applier, as the agent and others do, hides the error for a
- * moment. Confined to one thread.
+ * Tracks a persistent error that has stopped the applier. Restarting the applier, as the agent and other tools do,
+ * hides the error briefly. Confined to one thread.
  */
 final class ApplierErrorTracker {
     private static final long REPORT_AFTER_NANOS = 1_000_000_000;
     private static final long CLEAR_AFTER_NANOS = 5_000_000_000L;
     private static final int MAX_SUMMARY_LENGTH = 64;
 
-    /** The text that the servers put before and after the actual error. After "on query" comes the statement, with all its contents. */
+    /**
+     * The text that the server puts around the actual error. "on query" is followed by the full statement, including
+     * its data.
+     */
     private static final Pattern PREFIX =
             Pattern.compile("(?s)^(Worker \\d+ failed executing transaction [^;]*; |Error ')");
 
@@ -28,9 +31,9 @@ final class ApplierErrorTracker {
     private @Nullable Problem problem;
 
     /**
-     * Takes in a probe of replication.
+     * Updates the state from a replication probe.
      *
-     * @return why the server can't apply what it has received; null if it can, or if the error has only just appeared
+     * @return the applier problem; null if there is none, or if the error has only just appeared
      */
     @Nullable
     Problem update(@Nullable ReplicaStatus status, String startSql, long nowNanos) {

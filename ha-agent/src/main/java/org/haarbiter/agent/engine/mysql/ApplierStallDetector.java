@@ -3,11 +3,11 @@ package org.haarbiter.agent.engine.mysql;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects that a server makes no progress in applying what it has received. Mostly a reader is in the way: it holds a table lock, or
- * has a transaction open on a table that the next change alters. One thread.
+ * Detects a stalled applier. The usual cause is a reader that holds a table lock, or has a transaction open on a table
+ * that the next event alters. Confined to one thread.
  */
 final class ApplierStallDetector {
-    /** The time for which replication may wait for readers before they are cut. */
+    /** How long the applier may wait for readers before they are disconnected. */
     static final long STALL_TIMEOUT_NANOS = 1_000_000_000;
 
     private static final long REPEAT_INTERVAL_NANOS = 10_000_000_000L;
@@ -16,9 +16,9 @@ final class ApplierStallDetector {
     private long sinceNanos;
 
     /**
-     * True if the server has made no progress for so long that readers should be cut.
+     * True if the applier has stalled for so long that readers should be disconnected.
      *
-     * @param applied the position that the server has applied
+     * @param applied the server's applied position
      */
     boolean isStalled(String applied, long nowNanos) {
         if (!applied.equals(lastApplied)) {
@@ -28,7 +28,7 @@ final class ApplierStallDetector {
         if (nowNanos - sinceNanos < STALL_TIMEOUT_NANOS) {
             return false;
         }
-        // Some may come back, and are cut in their turn. But it may also be one large transaction, and nobody's fault.
+        // Repeat later, because readers may reconnect. Not too soon: the cause may also be one large transaction.
         sinceNanos = nowNanos + REPEAT_INTERVAL_NANOS - STALL_TIMEOUT_NANOS;
         return true;
     }

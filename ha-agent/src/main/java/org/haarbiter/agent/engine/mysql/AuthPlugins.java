@@ -5,13 +5,13 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 
 /**
- * Computes the answers that the authentication plugins expect. Over a Unix socket a password may go in clear: nobody else can read
- * it.
+ * Computes the responses for the authentication plugins. A password may be sent in cleartext, because other processes
+ * cannot read a Unix socket connection.
  */
 final class AuthPlugins {
     private AuthPlugins() {}
 
-    /** True if {@link #authResponse} knows this plugin. */
+    /** True if {@link #authResponse} supports this plugin. */
     static boolean isSupported(String plugin) {
         return switch (plugin) {
             case "caching_sha2_password",
@@ -35,7 +35,7 @@ final class AuthPlugins {
         };
     }
 
-    /** The password with its end mark. */
+    /** The NUL-terminated password. */
     static byte[] cleartext(String password) {
         return (password + '\0').getBytes(StandardCharsets.UTF_8);
     }

@@ -24,34 +24,35 @@ import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection over which one agent sends another the data of its server. Each frame is a letter, a length and that many bytes. Both
- * ends first prove that they know the replication account's password, which allows reading every change of the server anyway. With
- * TLS each end also shows that it is an agent of the group.
+ * A connection over which one agent streams a backup to another. Each frame is a type letter, a length and a payload.
+ * Both peers first prove that they know the replication account's password, which already grants read access to every
+ * change. With TLS each peer also authenticates as an agent of the group.
  *
- * <p>HTTPS with the agents' certificates cannot replace this protocol. Agents may run without TLS, and the password proof is then the only
- * protection of the data. With TLS it is a second factor: a stolen certificate alone obtains no backup. The donor must also be able to
- * report a failure in mid-stream, and both ends abort a transfer when the peer's certificate is revoked.
+ * <p>HTTPS with the agents' certificates cannot replace this protocol. Agents may run without TLS, and the password
+ * proof is then the only protection of the data. With TLS it is a second factor: a stolen certificate alone obtains no
+ * backup. The donor must also be able to report a failure in mid-stream, and both ends abort a transfer when the peer's
+ * certificate is revoked.
  */
 final class BackupConnection implements AutoCloseable {
-    /** The frame with the copy's estimated size, in bytes. */
+    /** The frame with the estimated backup size, in bytes. */
     static final byte TOTAL_SIZE = 'T';
 
-    /** The frame with the state of the donor's binary log before the copy. */
+    /** The frame with the donor's binary log state before the backup. */
     static final byte BINLOG_STATE = 'S';
 
-    /** The frame with a piece of the copy. */
+    /** The frame with a chunk of the backup. */
     static final byte DATA = 'D';
 
-    /** The frame that only says that the donor is alive. */
+    /** The frame that shows that an idle donor is alive. */
     static final byte KEEPALIVE = 'A';
 
-    /** The last frame of a failed copy, with the reason. */
+    /** The last frame of a failed backup, with the reason. */
     static final byte FAILED = 'F';
 
-    /** The last frame of a complete copy. */
+    /** The last frame of a complete backup. */
     static final byte COMPLETE = 'W';
 
-    /** The most that a frame may hold. */
+    /** The maximum payload size. */
     static final int MAX_FRAME_BYTES = 1 << 16;
 
     private static final byte[] MAGIC = "HACOPY".getBytes(StandardCharsets.US_ASCII);
@@ -60,10 +61,10 @@ final class BackupConnection implements AutoCloseable {
     private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
     private static final int GREETING_TIMEOUT_MILLIS = 10_000;
 
-    /** The longest silence that the recipient accepts. The donor says more often than this that it is alive. */
+    /** The recipient's read timeout. The donor sends keepalives at a shorter interval. */
     private static final int READ_TIMEOUT_MILLIS = 20_000;
 
-    /** How often the other end's certificate is looked at while data flow. */
+    /** How often the peer's certificate is revalidated during a transfer. */
     private static final long PEER_CHECK_INTERVAL_NANOS = 1_000_000_000;
 
     private final Socket socket;
@@ -80,10 +81,10 @@ final class BackupConnection implements AutoCloseable {
     }
 
     /**
-     * Connects to a donor's agent; both ends authenticate each other.
+     * Connects to a donor's agent, with mutual authentication.
      *
-     * @param server the donor's server, as its clients reach it; its agent is at the same host
-     * @throws IOException if the donor's agent can't be reached, or doesn't know the password
+     * @param server the client address of the donor's server; its agent runs on the same host
+     * @throws IOException if the donor's agent is unreachable or fails authentication
      */
     static BackupConnection connectToDonor(
             HostPort server, int port, String password, @Nullable TlsContext tls, boolean verifyHost)
@@ -163,21 +164,23 @@ final class BackupConnection implements AutoCloseable {
         return sslSocket;
     }
 
-    /** Throws unless the other end is an agent of this group: one authority issues the certificates of all groups, and of operators. */
+    /**
+     * Throws unless the peer is an agent of this group: one CA issues the certificates of all groups and of operators.
+     */
     private static void verifySameGroup(SSLSocket sslSocket, TlsContext tls) throws IOException {
         String problem = tls.validationError(sslSocket.getSession());
         if (problem == null) {
             problem = tls.rules().sameGroupAs(tls.ownNames()).verify(CertificateNames.of(sslSocket.getSession()));
         }
         if (problem != null) {
-            // With a limit for reads, closing waits that long for a last word.
+            // With a read timeout set, close() waits that long for the peer's final message.
             sslSocket.setSoTimeout(0);
             sslSocket.close();
             throw new IOException("the other end isn't an agent of this group: " + problem);
         }
     }
 
-    /** The other end's first message. */
+    /** The peer's first message. */
     private static final class Greeting {
         private final int formatVersion;
         private final byte[] nonce;
@@ -243,7 +246,7 @@ final class BackupConnection implements AutoCloseable {
         }
     }
 
-    /** Checks the other end's certificate again: a copy takes hours, and a certificate may be refused meanwhile. */
+    /** Revalidates the peer's certificate: a backup can take hours, and the certificate may be revoked meanwhile. */
     private void reverifyPeer() throws IOException {
         if (tls != null
                 && socket instanceof SSLSocket sslSocket
@@ -255,9 +258,9 @@ final class BackupConnection implements AutoCloseable {
     }
 
     /**
-     * Sends a frame. Any thread.
+     * Sends a frame. Thread-safe.
      *
-     * @throws IOException also where the other end's certificate counts no more
+     * @throws IOException also if the peer's certificate is no longer valid
      */
     synchronized void send(byte kind, byte[] payload, int length) throws IOException {
         reverifyPeer();
@@ -276,10 +279,10 @@ final class BackupConnection implements AutoCloseable {
     record Frame(byte kind, int length) {}
 
     /**
-     * The next frame.
+     * Receives the next frame.
      *
-     * @param payload filled with its bytes; at least {@link #MAX_FRAME_BYTES}
-     * @throws IOException also where the other end's certificate counts no more
+     * @param payload receives the payload; at least {@link #MAX_FRAME_BYTES} long
+     * @throws IOException also if the peer's certificate is no longer valid
      */
     Frame receive(byte[] payload) throws IOException {
         reverifyPeer();
@@ -296,7 +299,7 @@ final class BackupConnection implements AutoCloseable {
         return TextSanitizer.sanitize(new String(payload, 0, frame.length(), StandardCharsets.UTF_8));
     }
 
-    /** Closes the connection, from any thread: a thread that waits on it gets an IOException. */
+    /** Closes the connection from any thread. A thread that is blocked on it gets an IOException. */
     @Override
     public void close() throws IOException {
         socket.close();

@@ -8,9 +8,10 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * Inspects the donor's stream, and refuses files that belong in no copy. Earlier versions of mbstream write wherever a name leads,
- * and MariaDB reads some files of its data directory as settings. {@code mariadb-backup --stream=mbstream} sends pieces of files,
- * each after a header with its kind and the file's name. For one thread.
+ * Validates the donor's stream and rejects files that do not belong in a backup. Older versions of mbstream write to
+ * any path, and MariaDB reads some files in its data directory as configuration. {@code mariadb-backup
+ * --stream=mbstream} sends file chunks, each preceded by a header with its type and the file name. Confined to one
+ * thread.
  */
 final class BackupPathValidator {
     private static final Pattern ALLOWED_PATH = Pattern.compile("backup-my\\.cnf|[\\w#@-]+(\\.(\\d+|ibd))?"
@@ -21,19 +22,19 @@ final class BackupPathValidator {
     private static final int NAME_OFFSET = 14;
     private static final int MAX_NAME_BYTES = 511;
 
-    /** The header's bytes after the name: the piece's length, its offset in the file, and a checksum. */
+    /** The size of the header fields after the name: chunk length, file offset and checksum. */
     private static final int CHUNK_FIELDS_BYTES = 20;
 
     private final ByteBuffer header = ByteBuffer.allocate(NAME_OFFSET + 2 * MAX_NAME_BYTES + CHUNK_FIELDS_BYTES)
             .order(ByteOrder.LITTLE_ENDIAN);
 
-    /** The bytes left of the current piece. */
+    /** The bytes remaining in the current chunk. */
     private long remainingBytes;
 
     /**
-     * Checks the received bytes; call this before mbstream gets them.
+     * Validates received bytes. Call it before passing them to mbstream.
      *
-     * @throws IOException names the file that was refused
+     * @throws IOException with the name of the rejected file
      */
     void validate(byte[] data, int length) throws IOException {
         int offset = 0;
@@ -51,7 +52,9 @@ final class BackupPathValidator {
         }
     }
 
-    /** The header's length, as far as the bytes received so far tell. Checks the names once the header is complete. */
+    /**
+     * The header length as far as it is known from the bytes received. Validates the paths once the header is complete.
+     */
     private int headerBytes() throws IOException {
         int buffered = header.position();
         if (buffered < NAME_OFFSET) {
@@ -61,10 +64,10 @@ final class BackupPathValidator {
         char kind = (char) header.get(KIND_OFFSET);
         int headerLength = switch (kind) {
             case 'P' -> nameEnd + CHUNK_FIELDS_BYTES;
-            // The rest of the file belongs elsewhere in it, it is whole, or it is to be deleted.
+            // S: seek within the file. E: end of file. D: delete the file.
             case 'S' -> nameEnd + Long.BYTES;
             case 'E', 'D' -> nameEnd;
-            // It gets another name.
+            // Rename.
             case 'R' -> nameEnd + Integer.BYTES + (buffered < nameEnd + Integer.BYTES ? 0 : nameBytes(nameEnd));
             default -> throw new IOException("the donor sent something else than a copy");
         };

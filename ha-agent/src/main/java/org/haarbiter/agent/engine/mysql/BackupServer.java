@@ -30,10 +30,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands out copies of this MariaDB server's data to the agents of other members, one at a time. The stream of mariadb-backup goes
- * straight to the connection. Each caller has a thread of its own, so that a silent caller blocks no other. Another thread ends a
- * copy whose recipient stops reading. At its end mariadb-backup makes commits wait, and they mustn't wait for a recipient that
- * hangs.
+ * Streams backups of this MariaDB server to the agents of other members, one at a time. The output of mariadb-backup
+ * goes directly to the connection. Each client has its own thread, so that an idle client blocks no other. A watchdog
+ * thread aborts a backup whose recipient stops reading: mariadb-backup blocks commits in its final phase, and they must
+ * not wait for a hung recipient.
  */
 final class BackupServer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BackupServer.class);
@@ -64,15 +64,15 @@ final class BackupServer implements AutoCloseable {
     private volatile @Nullable ServerSocket serverSocket;
     private volatile @Nullable Transfer current;
 
-    /** The callers that haven't yet proved to be agents of the group, each with the time at which it connected. */
+    /** The clients that have not yet authenticated as agents of the group, with their connect times. */
     private final Map<Socket, Long> unauthenticatedClients = new ConcurrentHashMap<>();
 
-    /** A copy under way. */
+    /** A backup in progress. */
     private static final class Transfer {
         final BackupConnection connection;
         volatile @Nullable Process process;
 
-        /** The start time of the write that is under way; 0 while there is none. */
+        /** The start time of the current write; 0 if there is none. */
         volatile long sendStartNanos;
 
         long lastSentNanos = System.nanoTime();
@@ -111,13 +111,13 @@ final class BackupServer implements AutoCloseable {
         watchdogThread.start();
     }
 
-    /** The reason why no member can get a copy, as a sentence for an operator; null if copies are available. */
+    /** The problem that makes backups unavailable; null if they are available. */
     @Nullable
     Problem unavailable() {
         return unavailable;
     }
 
-    /** The limits by which the port refuses callers. */
+    /** The listener's connection limits. */
     ConnectionLimits limits() {
         return limits;
     }
@@ -263,8 +263,8 @@ final class BackupServer implements AutoCloseable {
     }
 
     /**
-     * Sends the next piece, or a sign of life, without waiting for the program. Only this thread sends, and the recipient must hear that
-     * the donor is alive.
+     * Sends the next chunk or a keepalive. Does not block on mariadb-backup, because this is the only sending thread
+     * and keepalives must continue.
      */
     private static boolean sendChunk(Transfer transfer, Process process, InputStream stream, byte[] chunk)
             throws IOException {
@@ -281,7 +281,7 @@ final class BackupServer implements AutoCloseable {
         return count >= 0;
     }
 
-    /** Writes the option file with the password. No password goes into a command line: every user of the machine can read those. */
+    /** Writes the option file with the password. A command line would expose the password to every local user. */
     private void writeOptions(Path file) throws IOException, EngineException {
         String password = settings.agent().password();
         char quote = password.indexOf('"') < 0 ? '"' : '\'';
@@ -299,7 +299,7 @@ final class BackupServer implements AutoCloseable {
                 StandardCharsets.UTF_8);
     }
 
-    /** The estimated size of a copy: tables, not logs. */
+    /** The estimated backup size: tables without logs. */
     static long estimateSize(Path dataDirectory) throws IOException {
         try (Stream<Path> files = Files.walk(dataDirectory, 2)) {
             return files.filter(file -> {
@@ -355,7 +355,7 @@ final class BackupServer implements AutoCloseable {
         LockSupport.unpark(acceptThread);
         LockSupport.unpark(watchdogThread);
         try {
-            // From then on nobody new is there.
+            // No new clients arrive once the accept thread has exited.
             acceptThread.join(2_000);
             unauthenticatedClients.keySet().forEach(BackupServer::close);
             executor.shutdownNow();

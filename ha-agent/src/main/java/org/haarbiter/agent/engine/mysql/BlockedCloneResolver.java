@@ -7,28 +7,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets a copy of a primary's data finish. A copy ends only between commits, and commits wait for a replica. But the only replica
- * that could acknowledge them may be waiting for the copy. So the waiting commits are released after their clients are cut: no
- * client takes them for acknowledged. Use it on the thread that probes the server: otherwise a probe could find that commits wait
- * for no replica.
+ * Unblocks a clone or backup of a primary. It can finish only between commits, commits wait for a semi-sync ack, and
+ * the only replica that could send one may be the recipient. To break this deadlock, the waiting commits are released
+ * after their clients are disconnected, so that no client sees them succeed. Use it only on the probe thread; otherwise
+ * a probe could see semi-sync disabled.
  */
 final class BlockedCloneResolver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BlockedCloneResolver.class);
     private static final long POLL_NANOS = 1_000_000_000;
 
     /**
-     * The time that commits wait before their clients are cut. Most copies outlast the short loss of a replica, which must cut no
-     * client. The recipient gives a copy up after 15 s.
+     * How long commits wait before their clients are disconnected. Most clones outlast a brief replica outage, which
+     * must not disconnect clients. The recipient aborts a clone after 15 s.
      */
     private static final long GRACE_MILLIS = 5_000;
 
     private static final String ENABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=1";
 
-    /** The query that counts the sessions that take a copy by MySQL's clone plugin. */
+    /** Counts the donor sessions of MySQL's clone plugin. */
     private static final String COUNT_CLONES =
             "SELECT COUNT(*) FROM performance_schema.threads WHERE PROCESSLIST_COMMAND='clone'";
 
-    /** The query that counts mariadb-backup sessions at the end of their copy, for which later commits wait. */
+    /** Counts the mariadb-backup sessions in their final phase, which block later commits. */
     private static final String COUNT_BACKUPS = "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
             + " WHERE STATE LIKE 'Waiting for backup lock%' AND INFO LIKE 'BACKUP STAGE%'";
 
@@ -37,15 +37,15 @@ final class BlockedCloneResolver implements AutoCloseable {
     private final BlockedWriteResolver writeResolver;
     private final SemiSyncDriftDetector driftDetector;
 
-    /** The session whose lock keeps new commits from beginning while a clone ends. */
+    /** The session whose lock blocks new commits while a clone finishes. */
     private final ReconnectingMysqlConnection lockConnection;
 
-    /** True if the lock is held, or will be once the commits under way have ended. */
+    /** True if the lock is held, or will be once the running commits have finished. */
     private boolean lockRequested;
 
     private boolean lockHeld;
 
-    /** True while commits may be waiting for no replica; this must be ended before anything else. */
+    /** True while semi-sync may be disabled. It must be re-enabled before anything else is done. */
     private volatile boolean semiSyncDisabled;
 
     private long probedNanos = System.nanoTime() - POLL_NANOS;
@@ -64,7 +64,7 @@ final class BlockedCloneResolver implements AutoCloseable {
     }
 
     /**
-     * Turns waiting for replicas on again if this class had turned it off. Call it before each probe, which must never report that brief
+     * Re-enables semi-sync if this class disabled it. Call it before each probe, which must never report that transient
      * state.
      */
     void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
@@ -75,17 +75,16 @@ final class BlockedCloneResolver implements AutoCloseable {
     }
 
     /**
-     * Drops the pending restore, because the number of required acknowledgements was set anew or the server is another process. Any
-     * thread.
+     * Cancels the pending restore, because the required acks were set again or the server has restarted. Thread-safe.
      */
     void cancelRestore() {
         semiSyncDisabled = false;
     }
 
     /**
-     * Takes in a probe of a server that takes writes, and releases commits if they block a copy.
+     * Evaluates a probe of a writable server, and releases waiting commits if they block a clone or backup.
      *
-     * @param waitedMillis how long a commit has waited for a replica
+     * @param waitedMillis how long a commit has waited for an ack
      */
     void check(
             ReconnectingMysqlConnection connection,
@@ -119,7 +118,7 @@ final class BlockedCloneResolver implements AutoCloseable {
             if (dialect == SqlDialect.MYSQL) {
                 releaseAllCommits(connection, server, deadline);
             } else if (connectionReset.reset() >= 0) {
-                // A client whose connection is still there would hear that its commit is safe.
+                // A client that is still connected would see its unacknowledged commit succeed.
                 writeResolver.disconnectRemote(connection, server, deadline);
             }
         } catch (MysqlException e) {
@@ -131,8 +130,9 @@ final class BlockedCloneResolver implements AutoCloseable {
     }
 
     /**
-     * Releases all commits that wait for a replica: MySQL can release them only all together, and new changes mustn't begin meanwhile.
-     * The statement that makes commits wait again is sent first, so the server runs it even if this agent ends.
+     * Releases all commits that wait for an ack. MySQL can only release them all at once, and no new write may start
+     * meanwhile. The statement that re-enables semi-sync is sent first, so that the server runs it even if the agent
+     * exits.
      */
     private void releaseAllCommits(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
@@ -142,7 +142,7 @@ final class BlockedCloneResolver implements AutoCloseable {
                 lockRequested = true;
                 session.send("FLUSH TABLES WITH READ LOCK;" + ENABLE_SEMI_SYNC);
             }
-            // Where more are connected than are cut at once, the next look goes on.
+            // If there are more sessions than one batch kills, the next probe continues.
             if (isLockBlocked(connection, server, session, deadline)
                     && writeResolver.disconnectAll(connection, server, deadline)
                             < BlockedWriteResolver.MAX_KILL_BATCH) {
@@ -157,8 +157,8 @@ final class BlockedCloneResolver implements AutoCloseable {
     }
 
     /**
-     * True if commits hold up the lock, so that new changes wait behind it. False if the lock is held: no commit needs to be released
-     * then.
+     * True if waiting commits block the lock, so that new writes queue behind it. False if the lock is held, in which
+     * case no commit needs to be released.
      */
     private boolean isLockBlocked(
             ReconnectingMysqlConnection connection, ServerProcess server, MysqlConnection session, long deadline)
@@ -190,11 +190,11 @@ final class BlockedCloneResolver implements AutoCloseable {
             throws MysqlException {
         connection.run(server, ENABLE_SEMI_SYNC, deadline);
         semiSyncDisabled = false;
-        // Nobody has heard that what was let go is safe.
+        // No client saw the released commits succeed.
         driftDetector.reset();
     }
 
-    /** Releases the lock, so that new commits may begin. A server that is fenced or follows a source must not stay locked. */
+    /** Releases the lock, so that new commits can start. A fenced server or a replica must not stay locked. */
     void releaseLock() {
         if (lockRequested) {
             lockRequested = false;

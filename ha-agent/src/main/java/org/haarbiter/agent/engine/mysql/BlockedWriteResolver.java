@@ -14,23 +14,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Removes two obstacles that block all writes on a primary though nothing is broken:
+ * Resolves two conditions that block all writes on an otherwise healthy primary:
  *
  * <ul>
- *   <li>Commits that wait for replicas fill {@code max_connections}, and no replica can connect any more. The limit is raised until
- *       replicas have connected.
- *   <li>A session held a lock on a replica, such as a backup's {@code FLUSH TABLES WITH READ LOCK}, and that replica was promoted.
- *       If no write comes through after a promotion, the sessions from before it are cut.
+ *   <li>Commits that wait for acks exhaust {@code max_connections}, so that no replica can connect. The limit is raised
+ *       until replicas have connected.
+ *   <li>A replica was promoted while a session held a lock on it, such as a backup's {@code FLUSH TABLES WITH READ
+ *       LOCK}. If no write succeeds after a promotion, the sessions that predate it are killed.
  * </ul>
  *
- * <p>Any thread may call {@link #onPromoted}, {@link #disconnectAll} and {@link #disconnectApplications}; the rest is for the thread that probes the server.
+ * <p>{@link #onPromoted}, {@link #disconnectAll} and {@link #disconnectApplications} are thread-safe; the rest is
+ * confined to the probe thread.
  */
 final class BlockedWriteResolver {
     private static final Logger LOG = LoggerFactory.getLogger(BlockedWriteResolver.class);
     private static final long POLL_NANOS = 1_000_000_000;
     private static final int MIN_EXTRA_CONNECTIONS = 5;
 
-    /** The most sessions that are cut at once; the next probe cuts the rest. */
+    /** The maximum number of sessions killed at once; the next probe kills the rest. */
     static final int MAX_KILL_BATCH = 1_000;
 
     /** The accounts that may manage connections, as {@code 'user'@'host'}. MySQL's offline_mode spares the same accounts. */
@@ -58,21 +59,21 @@ final class BlockedWriteResolver {
     /** The id of the newest connection soon after the promotion; 0 while it is unknown. */
     private long newestConnectionId;
 
-    /** {@code max_connections} as operators have set it; 0 while that value is in force. */
+    /** The configured {@code max_connections}; 0 unless the limit is raised. */
     private long configuredLimit;
 
     /**
-     * Creates the watcher for one server.
+     * Creates the resolver for one server.
      *
-     * @param sessionsSql the query for each client's session: {@code ID}, {@code USER}, {@code COMMAND}, the {@code TIME} in s spent
-     *     on that command, and {@code REMOTE}, which is 1 unless the session uses the Unix socket
+     * @param sessionsSql the query for the client sessions: {@code ID}, {@code USER}, {@code COMMAND}, {@code TIME}
+     *     (seconds spent in that command) and {@code REMOTE} (1 unless the session uses the Unix socket)
      */
     BlockedWriteResolver(MysqlSettings settings, String sessionsSql) {
         this.settings = settings;
         this.sessionsSql = sessionsSql;
     }
 
-    /** Notes that the server takes writes from now on. */
+    /** Records that the server has become writable. */
     void onPromoted() {
         promotions.incrementAndGet();
     }
@@ -89,7 +90,7 @@ final class BlockedWriteResolver {
                         "Configure a max_connections above " + configuredLimit + ".");
     }
 
-    /** Checks a server that takes writes for both obstacles, and removes them. */
+    /** Checks a writable server for both conditions and resolves them. */
     void check(
             ReconnectingMysqlConnection connection,
             ServerProcess server,
@@ -105,7 +106,7 @@ final class BlockedWriteResolver {
             newestConnectionId = 0;
             promotedNanos = System.nanoTime();
         }
-        // Not at once: masters and clients wait for what the first look brings.
+        // Delayed, because masters and clients are waiting for the result of the first probe.
         if (awaitingFirstWrite && System.nanoTime() - promotedNanos >= POLL_NANOS / 2) {
             unblockFirstWrite(connection, server, applied, status, deadline);
         }
@@ -121,7 +122,7 @@ final class BlockedWriteResolver {
                 && status.connections().open() >= limit
                 && (configuredLimit == 0 || limit < 2 * configuredLimit)) {
             long baseLimit = configuredLimit == 0 ? limit : configuredLimit;
-            // Replicas are told of settings that differ, and bear a limit that is doubled.
+            // The configuration drift check of replicas tolerates up to twice the limit.
             long raisedLimit = Math.min(
                     limit + Math.max(MIN_EXTRA_CONNECTIONS, baseLimit / 10),
                     Math.max(2 * baseLimit, baseLimit + MIN_EXTRA_CONNECTIONS));
@@ -173,22 +174,22 @@ final class BlockedWriteResolver {
     }
 
     /**
-     * Cuts all sessions except those of the agent and of replicas. Any thread.
+     * Kills all sessions except those of the agent and of replicas. Thread-safe.
      *
-     * @return the number of sessions cut
+     * @return the number of sessions killed
      */
     int disconnectAll(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
         return killSessions(connection, server, deadline, false, Set.of());
     }
 
-    /** Cuts clients' sessions, except local ones that came by the server's socket. */
+    /** Kills client sessions, except those on the Unix socket. */
     int disconnectRemote(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
         return killSessions(connection, server, deadline, true, Set.of());
     }
 
-    /** As {@link #disconnectRemote}, but also spares the sessions of administrative accounts. Any thread. */
+    /** As {@link #disconnectRemote}, but also exempts administrative accounts. Thread-safe. */
     int disconnectApplications(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
         QueryResult accounts =
@@ -243,7 +244,7 @@ final class BlockedWriteResolver {
         return !user.equals(settings.agent().user())
                 && !user.equals(settings.replication().user())
                 && !command.startsWith("Binlog Dump")
-                // It goes on to wait for a replica, and its client is gone.
+                // A killed session keeps waiting for an ack, but its client is gone.
                 && !command.equals("Killed");
     }
 

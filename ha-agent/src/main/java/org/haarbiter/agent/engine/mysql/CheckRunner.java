@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs checks of a server's configuration so that one that fails hides no other. A failed check keeps its last findings and is itself
- * reported. A timeout is reported from the second one in a row. For one thread.
+ * Runs configuration checks so that a failing check hides no other. A failed check keeps its last findings, and the
+ * failure is reported too. A timeout is reported only from the second consecutive one. Confined to one thread.
  */
 final class CheckRunner implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(CheckRunner.class);
@@ -23,13 +23,15 @@ final class CheckRunner implements AutoCloseable {
     private ReconnectingMysqlConnection connection;
     private @Nullable ServerProcess server;
 
-    /** One check: queries the server until the deadline ({@link System#nanoTime}), and adds what it finds. */
+    /**
+     * One check: queries the server before the deadline ({@link System#nanoTime}) and adds the problems that it finds.
+     */
     @FunctionalInterface
     interface Check {
         void run(MysqlConnection session, long deadline, ProblemCollector found) throws MysqlException;
     }
 
-    /** What is known of one check on the current server process. */
+    /** The state of one check for the current server process. */
     private static final class CheckState {
         /** The findings of the last run that finished; null if none did. */
         @Nullable
@@ -55,10 +57,10 @@ final class CheckRunner implements AutoCloseable {
     }
 
     /**
-     * Creates a runner with a session of its own.
+     * Creates a runner with its own session.
      *
      * @param timeoutNanos the timeout of each check
-     * @param problemFactory makes the problem for a check's subject and its failure
+     * @param problemFactory creates the problem from a check's subject and its failure
      */
     CheckRunner(MysqlSettings settings, long timeoutNanos, BiFunction<String, MysqlException, Problem> problemFactory) {
         this.settings = settings;
@@ -67,7 +69,7 @@ final class CheckRunner implements AutoCloseable {
         this.connection = new ReconnectingMysqlConnection(settings);
     }
 
-    /** Begins a round of checks. Another server process starts without findings. */
+    /** Starts a round of checks. The findings are discarded if the server process has changed. */
     void startRound(ServerProcess process) {
         if (process != server) {
             close();

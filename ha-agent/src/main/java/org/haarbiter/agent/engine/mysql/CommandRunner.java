@@ -11,7 +11,7 @@ final class CommandRunner implements AutoCloseable {
     private final ReconnectingMysqlConnection commandConnection;
     private final ReconnectingMysqlConnection slowConnection;
 
-    /** Commands under way that keep the server from answering others. */
+    /** The number of running commands that make the server unresponsive. */
     private final AtomicInteger stallingCommands = new AtomicInteger();
 
     CommandRunner(LocalServer local) {
@@ -30,7 +30,7 @@ final class CommandRunner implements AutoCloseable {
         return stallingCommands.get() > 0;
     }
 
-    /** Runs statements of a command; failure is a sentence that begins with {@code operation}. */
+    /** Runs the statements of a command. The message of a failure starts with {@code operation}. */
     List<QueryResult> run(String operation, String sql, long deadline) throws EngineException {
         ServerProcess server = local.process();
         try {
@@ -41,8 +41,8 @@ final class CommandRunner implements AutoCloseable {
     }
 
     /**
-     * As {@link #run}, for a statement during which the server is known to answer nobody for up to a second: that doesn't
-     * count as hung.
+     * As {@link #run}, for a statement that is known to stall the server for up to a second. The server is not reported
+     * as hung meanwhile.
      */
     void runExpectingStall(String operation, String sql, long deadline) throws EngineException {
         stallingCommands.incrementAndGet();
@@ -53,7 +53,7 @@ final class CommandRunner implements AutoCloseable {
         }
     }
 
-    /** As {@link #run}, with the server's own error left to the caller. */
+    /** As {@link #run}, but propagates the server's error to the caller. */
     List<QueryResult> tryRun(String sql, long deadline) throws EngineException, MysqlException {
         return commandConnection.run(local.process(), sql, deadline);
     }
@@ -63,7 +63,7 @@ final class CommandRunner implements AutoCloseable {
         return commandConnection.run(local.process(), query, deadline);
     }
 
-    /** As {@link #tryRun}, on a session that may be held up for a minute: other commands don't wait for it. */
+    /** As {@link #tryRun}, on a separate session that may block for a minute without delaying other commands. */
     List<QueryResult> tryRunSlow(String sql, long deadline) throws EngineException, MysqlException {
         return slowConnection.run(local.process(), sql, deadline);
     }

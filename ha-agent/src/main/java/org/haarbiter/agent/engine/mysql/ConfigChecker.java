@@ -30,18 +30,18 @@ final class ConfigChecker implements AutoCloseable {
     private final EngineChecks engineChecks;
     private final SecondaryDiskMonitor diskMonitor;
 
-    /** The checks of each round of the keeper thread, and those that it runs once a minute. */
+    /** The checks that run in every housekeeping round. The slow checks run once a minute. */
     private final CheckRunner frequentChecks;
 
     private final CheckRunner slowChecks;
 
-    /** The problem of a login for the checks that the server rejected; null if the last one succeeded. */
+    /** The problem if the server rejected the last login for the checks; otherwise null. */
     private volatile @Nullable Problem loginProblem;
 
-    /** The setup that the masters compare with other members'. */
+    /** The configuration that the masters compare with other members'. */
     private volatile ConfigSnapshot config = ConfigSnapshot.UNKNOWN;
 
-    /** The setup that the previous check found; null before the first check. Only the keeper thread uses it. */
+    /** The configuration at the previous check; null before the first. Confined to the housekeeping thread. */
     private @Nullable ConfigSnapshot previousConfig;
 
     private volatile ProblemCollector frequentFindings = new ProblemCollector();
@@ -50,12 +50,12 @@ final class ConfigChecker implements AutoCloseable {
     /** The checks that depend on the state of one engine. */
     interface EngineChecks {
         /**
-         * Judges the settings that can change while the server runs. Reports those that keep it from being a primary, or its replicas from
-         * having all its data.
+         * Checks the dynamic settings. Reports those that make the server ineligible as a primary, or that would leave
+         * its replicas with incomplete data.
          */
         void checkDynamicSettings(CheckRunner checks) throws MysqlException;
 
-        /** Judges, in the same way, the settings that stay fixed until the server's next start. */
+        /** Checks the settings that change only with a restart, in the same way. */
         void checkStaticSettings(CheckRunner checks) throws MysqlException;
     }
 
@@ -99,7 +99,7 @@ final class ConfigChecker implements AutoCloseable {
         return slowChecks.isIncomplete();
     }
 
-    /** Judges the server's settings. If the agent cannot log in, the earlier findings stay. */
+    /** Checks the server's dynamic settings. If the agent cannot log in, the earlier findings are kept. */
     void runFrequentChecks(ServerProcess server) throws MysqlException {
         frequentChecks.startRound(server);
         try {
@@ -119,7 +119,7 @@ final class ConfigChecker implements AutoCloseable {
         }
     }
 
-    /** Checks the settings on a session of its own: these statements are slower than the ones that everything else waits for. */
+    /** Runs the slow checks on a separate session, so that they do not delay time-critical statements. */
     void runSlowChecks(ServerProcess server) throws MysqlException {
         slowChecks.startRound(server);
         try {
@@ -145,8 +145,7 @@ final class ConfigChecker implements AutoCloseable {
                 loginProblem = null;
                 slowFindings = slowChecks.findings();
                 if (snapshot != null) {
-                    // Each agent looks at its own time: what has just changed, replicas may not have been asked for
-                    // yet.
+                    // Agents check at different times, so replicas may not yet have reported a recent change.
                     config = previousConfig == null ? snapshot : snapshot.settledSince(previousConfig);
                     previousConfig = snapshot;
                 }
@@ -167,7 +166,7 @@ final class ConfigChecker implements AutoCloseable {
         }
     }
 
-    /** Returns the setup that the masters compare; null if the accounts could not be read completely. */
+    /** Returns the configuration that the masters compare; null if the accounts could not be read completely. */
     private @Nullable ConfigSnapshot checkAccountsAndTables() throws MysqlException {
         AccountChecks accounts = new AccountChecks(settings, dialect);
         TableChecks tables = new TableChecks(settings.dataDirectory(), dialect);
@@ -182,7 +181,7 @@ final class ConfigChecker implements AutoCloseable {
                 accounts.problems().stream().skip(knownCount).forEach(found::addProblem);
             });
         }
-        // Without SELECT ON mysql.* the check of the accounts has reported that privilege.
+        // Without SELECT ON mysql.*, the account check has already reported the missing privilege.
         if (!complete || accounts.canSeeAccounts()) {
             slowChecks.runAdvisory(
                     "tables",

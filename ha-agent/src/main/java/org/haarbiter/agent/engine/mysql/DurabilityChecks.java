@@ -9,7 +9,7 @@ import org.haarbiter.common.model.ProblemCode;
 
 /** Reports the server settings that can lose acknowledged writes, or that let a restarted server accept writes. */
 final class DurabilityChecks {
-    /** The settings that can't be changed while the server runs. */
+    /** The variables that cannot be changed at run time. */
     private static final Set<String> STATIC_VARIABLES =
             Set.of("relay_log_recovery", "skip_replica_start", "init_rpl_role");
 
@@ -113,7 +113,7 @@ final class DurabilityChecks {
         return problems;
     }
 
-    /** Adds a problem where a setting isn't as it must be. */
+    /** Adds a problem if a variable does not have the expected value. */
     private static void checkVariable(
             List<Problem> problems, QueryResult variables, String name, String expected, String consequence) {
         String actual = variables.variable(name);

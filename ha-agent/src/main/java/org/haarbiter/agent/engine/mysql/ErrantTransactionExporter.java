@@ -24,7 +24,7 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.jspecify.annotations.Nullable;
 
-/** Takes transactions out of binary logs and keeps them in a file. The file appears whole or not at all. */
+/** Exports errant transactions from the binary logs to a file. The file is created atomically. */
 final class ErrantTransactionExporter {
     private static final String OPERATION = "saving the surplus transactions";
     private static final FileAttribute<Set<PosixFilePermission>> DIRECTORY_PERMISSIONS =
@@ -32,7 +32,7 @@ final class ErrantTransactionExporter {
     private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
 
-    /** The option that reads only a binary log's first events, which hold the state before its first transaction. */
+    /** Reads only the first events of a binary log, which hold the GTID state before its first transaction. */
     private static final String[] HEADER_OPTIONS = {"--stop-position=1024"};
 
     private static final int MAX_LINE_PREFIX = 200;
@@ -40,32 +40,32 @@ final class ErrantTransactionExporter {
     private final ExternalTools tools;
     private final Selection selection;
 
-    /** The transactions to save, and how they look in the program's output. */
+    /** The transactions to export, and how to recognize them in the program's output. */
     interface Selection {
         /** The program that reads binary logs. */
         String program();
 
-        /** The options that make the program print exactly these transactions, with rows. */
+        /** The options that make the program print exactly these transactions, with row data. */
         List<String> options();
 
-        /** A key for the transactions: the same transactions have the same key. */
+        /** A stable key that identifies this set of transactions. */
         String key();
 
-        /** The transactions before a log, as its first lines state them; null if the lines don't state them. */
+        /** The GTID state before a log, parsed from its first lines; null if they do not contain it. */
         @Nullable
         String previousGtids(List<String> lines);
 
-        /** True if none of these transactions comes before a log that begins with this state. */
+        /** True if none of these transactions precedes a log that starts with this GTID state. */
         boolean isDisjointFrom(String previousGtids);
 
         /** The GTID of the transaction that begins with this line; null for any other line. */
         @Nullable
         String parseGtid(String line);
 
-        /** The line of history that a GTID belongs to. */
+        /** The replication domain that a GTID belongs to. */
         String domain(String gtid);
 
-        /** Checks that all surplus transactions were found, and returns their positions. */
+        /** Checks that all errant transactions were found, and returns their positions. */
         String verifiedPositions(Summary summary) throws EngineException;
     }
 
@@ -100,9 +100,9 @@ final class ErrantTransactionExporter {
     }
 
     /**
-     * Finds the surplus file, or creates it.
+     * Creates the export file, unless it already exists.
      *
-     * @param serverId the server's id, for the file's name
+     * @param serverId the server's id, used in the file name
      * @param logs the server's binary logs, oldest first
      */
     ErrantTransactions export(String serverId, List<Path> logs, Path directory, long deadlineNanos)
@@ -147,7 +147,7 @@ final class ErrantTransactionExporter {
         ExternalTools.run(OPERATION, command, partialFile, deadlineNanos);
     }
 
-    /** The newest logs, back to the one before which none of the transactions can be; all logs if no log shows that. */
+    /** The logs from the newest one that no errant transaction precedes; all logs if there is no such log. */
     private List<Path> relevantLogs(Path program, List<Path> logs, long deadlineNanos)
             throws EngineException, IOException {
         for (int i = logs.size() - 1; i > 0; i--) {
@@ -168,7 +168,7 @@ final class ErrantTransactionExporter {
         return logs;
     }
 
-    /** Counts the transactions in the file. Lines may be as long as a row, so only their beginnings are held. */
+    /** Counts the transactions in the file. A line can be as long as a row, so only its prefix is buffered. */
     private Summary summarize(Path file) throws IOException {
         Summary summary = new Summary();
         StringBuilder linePrefix = new StringBuilder(MAX_LINE_PREFIX);
@@ -189,7 +189,7 @@ final class ErrantTransactionExporter {
     }
 
     private void processLine(StringBuilder linePrefix, Summary summary) {
-        // What a transaction begins with begins with one of these: most lines do with neither.
+        // Fast path: a GTID line starts with one of these characters, and most other lines do not.
         if (!linePrefix.isEmpty() && (linePrefix.charAt(0) == '#' || linePrefix.charAt(0) == 'S')) {
             String gtid = selection.parseGtid(linePrefix.toString());
             if (gtid != null) {

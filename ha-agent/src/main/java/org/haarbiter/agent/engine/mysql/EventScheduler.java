@@ -8,21 +8,21 @@ import org.haarbiter.common.model.text.TextSanitizer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Events of the event scheduler. Replicated events are disabled on replicas, and a promoted replica must run them. */
+/** Manages scheduled events. Replicated events are disabled on replicas, and a promoted replica must run them. */
 final class EventScheduler {
     private static final Logger LOG = LoggerFactory.getLogger(EventScheduler.class);
 
     private static final String OPERATION = "enabling events";
 
-    /** The query for the events that replication has disabled. It finds only events that the account may see. */
+    /** Lists the events that replication has disabled, among those visible to the account. */
     private static final String REPLICA_DISABLED_SQL =
             "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS"
                     + " WHERE STATUS IN ('SLAVESIDE_DISABLED','REPLICA_SIDE_DISABLED')";
 
-    /** The query that counts the events that an operator wants to run, here or on the primary. */
+    /** Counts the events that should run, on this server or on the primary. */
     static final String COUNT_ACTIVE_SQL = "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
 
-    /** The query for the events that an operator has disabled. A replica shows them like enabled ones. */
+    /** Finds an event that an operator has disabled. A replica cannot distinguish it from an enabled one. */
     private static final String USER_DISABLED_SQL =
             "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS"
                     + " WHERE STATUS='DISABLED' ORDER BY 1 LIMIT 1";
@@ -32,7 +32,10 @@ final class EventScheduler {
 
     private EventScheduler() {}
 
-    /** Enables the replicated events on a primary, if the operator has asked for that. An event that can't be enabled doesn't keep the others off: {@link #checkEvents} reports it. */
+    /**
+     * Enables the replicated events on a primary, if events are managed. An event that cannot be enabled is skipped,
+     * and {@link #checkEvents} reports it.
+     */
     static void enable(CommandRunner commands, boolean managed, long deadline) throws EngineException {
         if (!managed) {
             return;
@@ -85,8 +88,8 @@ final class EventScheduler {
     }
 
     /**
-     * Reports the events that wouldn't run on a MySQL server whose scheduler is off. The agent doesn't turn the scheduler on: if it is
-     * off in the whole group, long-forgotten events would run.
+     * Reports the events that would not run on a MySQL server whose scheduler is off. The agent does not turn the
+     * scheduler on: if it is off in the whole group, obsolete events could start to run.
      */
     static void reportSchedulerOff(QueryResult activeEvents, ProblemCollector found) {
         long events = activeEvents.number(0, "COUNT(*)", 0);
@@ -99,8 +102,8 @@ final class EventScheduler {
     }
 
     /**
-     * The statement that enables an event. It names the definer: otherwise the agent would become the definer, and the event would run
-     * with its rights.
+     * The statement that enables an event. It specifies the definer; otherwise the agent would become the definer, and
+     * the event would run with the agent's privileges.
      */
     private static String enableSql(QueryResult events, int row) {
         String definer = events.text(row, 2);

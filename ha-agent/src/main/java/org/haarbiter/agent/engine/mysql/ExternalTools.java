@@ -13,8 +13,8 @@ import org.haarbiter.agent.engine.EngineException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The programs that come with the server, run as processes of their own: at the lowest priority, because the agent's own may be
- * above that of the database.
+ * Runs the server's utility programs as child processes. They run at the lowest priority, because the agent's priority
+ * may be higher than the database's.
  */
 final class ExternalTools {
     private static final List<String> NICE = List.of("nice", "-n", "39");
@@ -30,9 +30,9 @@ final class ExternalTools {
     }
 
     /**
-     * The program's path. MariaDB installs links under MySQL's names: for MySQL those are skipped.
+     * Locates a program. MariaDB installs links under MySQL's program names; for MySQL these are skipped.
      *
-     * @throws EngineException if the program isn't found; the message names the setting for its directory
+     * @throws EngineException if the program is not found; the message includes the setting for its directory
      */
     Path find(String name) throws EngineException {
         List<String> rejected = new ArrayList<>();
@@ -93,9 +93,9 @@ final class ExternalTools {
     }
 
     /**
-     * Runs the command to its end, with its output appended to a file.
+     * Runs the command to completion and appends its output to a file.
      *
-     * @throws EngineException if the command fails, with the end of its error output, or if the time runs out
+     * @throws EngineException if the command times out, or if it fails, with the tail of its error output
      */
     static void run(String operation, List<String> command, Path output, long deadlineNanos) throws EngineException {
         Path errorLog = createTempFile("complaints");
@@ -119,10 +119,10 @@ final class ExternalTools {
     }
 
     /**
-     * Runs a command from the settings in the shell, at the agent's own priority. No message contains the command: it may hold a
-     * password.
+     * Runs a configured command in the shell, at the agent's priority. Messages omit the command, because it may
+     * contain a password.
      *
-     * @param operation names the command in messages
+     * @param operation identifies the command in messages
      * @throws EngineException as {@link #run}
      */
     static void runShell(String operation, String command, long deadlineNanos) throws EngineException {
@@ -145,7 +145,7 @@ final class ExternalTools {
         }
     }
 
-    /** Waits for the process, and returns its exit code. Kills it and throws if it doesn't end in time. */
+    /** Waits for the process and returns its exit code. On timeout, kills it and throws. */
     static int await(Process process, String description, long deadlineNanos) throws EngineException {
         try {
             if (process.waitFor(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
@@ -179,7 +179,7 @@ final class ExternalTools {
         }
     }
 
-    /** Deletes a file of the agent's own that isn't needed any more; a file that stays does no harm. */
+    /** Deletes a temporary file of the agent, on a best-effort basis. */
     static void deleteQuietly(Path file) {
         if (file.toFile().exists() && !file.toFile().delete()) {
             file.toFile().deleteOnExit();

@@ -21,7 +21,7 @@ final class FenceRunner implements AutoCloseable {
     private static final long FENCE_LOGIN_TIMEOUT_NANOS = 100_000_000;
     private static final long RETRY_DELAY_NANOS = 5_000_000;
 
-    /** The interval at which a fence checks whether patience is left. */
+    /** How often a fence checks whether its grace period has expired. */
     private static final long GRACE_POLL_NANOS = 50_000_000;
 
     private final LocalServer local;
@@ -45,7 +45,7 @@ final class FenceRunner implements AutoCloseable {
         return secondFenceConnection;
     }
 
-    /** The process that a fence is for; null where it has ended. */
+    /** The process to fence; null if it has exited. */
     @Nullable
     ServerProcess fenceTarget() throws EngineException {
         ServerProcess current = local.monitor().requireKnown("fencing");
@@ -54,8 +54,8 @@ final class FenceRunner implements AutoCloseable {
         }
         long deadline = System.nanoTime() + FENCE_LOGIN_TIMEOUT_NANOS;
         for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
-            // Mostly they are open. Where this process has only just started, its own login mustn't pass for a server
-            // that doesn't obey.
+            // Usually they are already open. Just after the agent starts, the login time must not count as the server
+            // failing to fence.
             try {
                 connection.open(current, deadline);
             } catch (MysqlException e) {
@@ -66,7 +66,7 @@ final class FenceRunner implements AutoCloseable {
     }
 
     /**
-     * Tries a statement once in an emergency; a failure is left to the next escalation step.
+     * Attempts a fence statement once. A failure is left to the next escalation step.
      *
      * @param step the step's name in the log
      */
@@ -80,9 +80,10 @@ final class FenceRunner implements AutoCloseable {
     }
 
     /**
-     * Tries a statement in an emergency, repeatedly while patience is left: a slow server on a crowded machine gets there.
+     * Attempts a fence statement and retries until the grace period expires, so that a slow server on an overloaded
+     * host can comply.
      *
-     * @param deadline the attempt lasts at least until then, whatever patience is left
+     * @param deadline the attempt lasts at least until then, regardless of the grace period
      */
     boolean attemptWithRetries(
             String step,
@@ -117,7 +118,7 @@ final class FenceRunner implements AutoCloseable {
         ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
         try {
             if (connection.isInUse()) {
-                // By this agent's own work, which is no disobedience of the server's.
+                // The agent itself is using the connection; that delay must not count against the server.
                 try (ReconnectingMysqlConnection tempConnection = new ReconnectingMysqlConnection(local.settings())) {
                     tempConnection.run(server, query, deadline);
                     return null;
@@ -138,8 +139,8 @@ final class FenceRunner implements AutoCloseable {
     }
 
     /**
-     * Kills a server that may be taking writes, as a fence's last step. A server that was last seen closed, such as a starting one, is
-     * spared. Slowness is no reason to kill it, and its fence is requested again.
+     * Kills a server that may be writable, as the last step of a fence. A server that was last seen fenced, such as one
+     * that is starting, is not killed for being slow; the fence is retried instead.
      */
     void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
         local.monitor().writability().throwIfFenced(reason);
@@ -147,8 +148,9 @@ final class FenceRunner implements AutoCloseable {
     }
 
     /**
-     * Checks the lease one last time before writes open, after ending any outstanding fence statement. Such a statement may still wait
-     * in the server for unacknowledged commits. Opening releases those, and the statement would then close the server again.
+     * Kills any pending fence statement, then checks the lease one last time before writes are enabled. Such a
+     * statement may still be blocked by unacknowledged commits. Enabling writes releases them, and the statement would
+     * then fence the server again.
      */
     void requireLease(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
         String operation = "ending an earlier fence's statement";
@@ -162,7 +164,7 @@ final class FenceRunner implements AutoCloseable {
                 }
             }
         }
-        // After that: a fence that began meanwhile has taken the permission away.
+        // Checked last: a fence that started meanwhile has revoked the lease.
         if (!leaseValid.getAsBoolean()) {
             throw new EngineException(
                     "writes stay closed: the permission of epoch " + request.epoch() + " has run out");

@@ -7,16 +7,16 @@ import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds a server-wide lock that a session holds on a primary, such as the {@code FLUSH TABLES WITH READ LOCK} of a hanging backup.
- * Nothing is broken then, but no write comes through. One thread.
+ * Detects a global lock that blocks all writes on an otherwise healthy primary, such as the {@code FLUSH TABLES WITH
+ * READ LOCK} of a hung backup. Confined to one thread.
  */
 final class GlobalLockDetector {
-    /** The time for which such a lock isn't reported: backups hold one for a moment. */
+    /** How long a lock may be held before it is reported: backups hold one briefly. */
     private static final long REPORT_AFTER_NANOS = 5_000_000_000L;
 
     private static final long MIN_INTERVAL_NANOS = 1_000_000_000;
 
-    /** Limits the query to a hundredth of the time: it is slow when thousands of clients are connected. */
+    /** Limits the query to 1% of the elapsed time: it is slow with thousands of connections. */
     private static final long INTERVAL_FACTOR = 100;
 
     /** The query for the number of waiting statements, in {@code WAITING}, and the lock's holder, in {@code HOLDER}: 0 if unknown. */
@@ -25,7 +25,10 @@ final class GlobalLockDetector {
     private @Nullable Position lastApplied;
     private long nextCheckNanos;
 
-    /** The time since which every probe has found a waiting statement; 0 if none waits. Clients give up, and try again. */
+    /**
+     * Since when every probe has found a waiting statement, not necessarily the same one, because clients retry; 0 if
+     * none waits.
+     */
     private long blockedSinceNanos;
 
     private @Nullable Problem problem;
@@ -35,10 +38,10 @@ final class GlobalLockDetector {
     }
 
     /**
-     * Checks for a held lock on a server that takes writes, or would.
+     * Checks for a held lock on a server that should be writable.
      *
      * @param applied the applied position, which changes with each write
-     * @param awaitingAcks true if commits wait for replicas; all other statements may wait behind them
+     * @param awaitingAcks true if commits wait for acks; other statements may then be queued behind them
      */
     void check(
             ReconnectingMysqlConnection connection,

@@ -9,8 +9,8 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
 /**
- * A file of statements that the server runs at each start. A file that predates the arbiter may open the server, which after a crash
- * would take writes beside the new primary.
+ * Checks the server's {@code init_file}. A file that predates the arbiter may enable writes at startup, which causes a
+ * split brain when a crashed primary restarts.
  */
 final class InitFileCheck {
     static final String SQL = "SELECT @@global.init_file, @@global.datadir";
@@ -23,7 +23,7 @@ final class InitFileCheck {
     private InitFileCheck() {}
 
     /**
-     * Reports an init file that opens the server, or that can't be read.
+     * Reports an init file that undoes the fence or is unreadable.
      *
      * @param result the result of {@link #SQL}
      */

@@ -6,8 +6,9 @@ import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Measures the lag of applying behind receiving, and how long ago the source was heard. It uses only this machine's monotonic clock:
- * the servers' time stamps are wall time of several machines. Confined to one thread, but for {@link #lastSeenMillis}.
+ * Measures the applier's lag behind the receiver, and the time since the last contact with the source. It uses only the
+ * local monotonic clock, because the servers' timestamps come from the wall clocks of several hosts. Confined to one
+ * thread, except for {@link #lastSeenMillis}.
  */
 final class LagEstimator {
     private static final int MAX_SAMPLES = 512;
@@ -18,17 +19,17 @@ final class LagEstimator {
     private @Nullable HostPort source;
     private String lastActivity = "";
 
-    /** Whether commits waited for acknowledgements at the last probe, and since when none of them has gone through. */
+    /** Whether commits were waiting for acks at the last probe, and since when none has been acknowledged. */
     private boolean commitsWaiting;
 
     private long waitingSinceNanos;
     private long probedNanos;
     private long ackedCommits;
 
-    /** When the source was heard last; null where it never was. */
+    /** The time of the last contact with the source; null if there was none. */
     private volatile @Nullable Long lastSeenNanos;
 
-    /** Takes in a probe of the server. A source that is seen for the first time counts as not heard yet. */
+    /** Updates the state from a probe. A new source starts with no recorded contact. */
     void update(ReplicaStatus replication, Position applied, long nowNanos) {
         probedNanos = nowNanos;
         boolean stuck = commitsWaiting
@@ -55,7 +56,8 @@ final class LagEstimator {
         }
         Sample last = unapplied.peekLast();
         if (last != null && !replication.received().covers(last.received())) {
-            // It was dropped, as by a loss that a person accepted, and is never applied.
+            // The relay log was discarded, for example after an operator accepted data loss; these samples will never
+            // be applied.
             unapplied.removeIf(sample -> !replication.received().covers(sample.received()));
         }
         Sample newest = unapplied.peekLast();
@@ -66,15 +68,15 @@ final class LagEstimator {
         }
     }
 
-    /** How long ago the source was heard, in ms; -1 where it never was. */
+    /** The time since the last contact with the source, in ms; -1 if there was none. */
     long lastSeenMillis(long nowNanos) {
         Long last = lastSeenNanos;
         return last == null ? -1 : (nowNanos - last) / 1_000_000;
     }
 
     /**
-     * The time for which commits had waited at the last probe without any being acknowledged, in ms; 0 if none waited. The time doesn't
-     * grow while the server can't be probed, since the commits aren't known to wait still.
+     * How long commits had waited without any ack as of the last probe, in ms; 0 if none waited. It does not grow while
+     * probes fail, because the commits may no longer be waiting.
      */
     long waitingMillis() {
         return commitsWaiting ? (probedNanos - waitingSinceNanos) / 1_000_000 : 0;

@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Helps a MariaDB replica's applier past the replica's own harmless statements. FLUSH PRIVILEGES, ANALYZE TABLE and the like get a
- * GTID of the replica's own. With gtid_strict_mode the primary's next transaction then stops the applier, since it has the same
- * number. If the binary log proves that only such statements came in between, the applier is helped past that one transaction. Data
- * that only this server has is never passed over.
+ * Lets a MariaDB replica's applier continue after harmless local statements. FLUSH PRIVILEGES, ANALYZE TABLE and
+ * similar statements get a local GTID. With gtid_strict_mode, the primary's next transaction then stops the applier,
+ * because it has the same sequence number. If the binary log proves that all local transactions are such statements,
+ * strict mode is suspended for that one transaction. Local data changes are never skipped.
  */
 final class LocalGtidSkipper {
     private static final Logger LOG = LoggerFactory.getLogger(LocalGtidSkipper.class);
@@ -35,8 +35,8 @@ final class LocalGtidSkipper {
     private static final Pattern HARMLESS = Pattern.compile(
             "(?i)\\s*|#(?!##|\\d+ .*(_rows|Table_map)).*|/\\*.*|SET .*|DELIMITER .*|use `.*|ROLLBACK ?/\\*.*"
                     + "|(FLUSH|ANALYZE|OPTIMIZE|REPAIR|CHECK)\\s.*"
-                    // The description of the log's format, encoded. Rows are encoded as well, and shown as comments
-                    // beside.
+                    // The base64-encoded format description event. Row events are encoded too, but also appear as
+                    // comments.
                     + "|BINLOG '|[A-Za-z0-9+/=]+|'/\\*.*");
 
     private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
@@ -44,7 +44,7 @@ final class LocalGtidSkipper {
     private LocalGtidSkipper() {}
 
     /**
-     * Restarts an applier that has stopped with {@link #OUT_OF_ORDER}, if the replica's own statements changed no data.
+     * Restarts an applier that has stopped with {@link #OUT_OF_ORDER}, if the local statements changed no data.
      *
      * @param session stays usable
      */

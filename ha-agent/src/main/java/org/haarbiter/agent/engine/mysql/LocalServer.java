@@ -12,7 +12,7 @@ import org.haarbiter.agent.process.SqlProcessLocator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The database server beside this agent: its process, its socket and its TCP connections. Thread-safe. */
+/** The agent's local database server: its process, its socket and its TCP connections. Thread-safe. */
 final class LocalServer {
     private static final Logger LOG = LoggerFactory.getLogger(LocalServer.class);
 
@@ -86,7 +86,7 @@ final class LocalServer {
         return adopted;
     }
 
-    /** Whether a process serves the data directory; true also where that can't be seen. */
+    /** True if a process serves the data directory, or if that cannot be determined. */
     boolean isRunning() {
         try {
             return locator.findByDataDirectory() > 0;
@@ -112,7 +112,7 @@ final class LocalServer {
     }
 
     /**
-     * The pid of the server that a logged-in session leads to.
+     * The pid of the server at the other end of a logged-in session.
      *
      * @throws IOException if no process can be verified as that server
      */
@@ -159,7 +159,10 @@ final class LocalServer {
         return connectionReset.reset();
     }
 
-    /** Ends the connections that the server has opened to that port elsewhere; -1 where the agent can't. */
+    /**
+     * Resets the server's outgoing connections to a remote port. Returns their number, or -1 if the agent cannot reset
+     * connections.
+     */
     int resetOutgoing(int port, ServerProcess server) {
         int count = connectionReset.resetOutgoing(port, server);
         if (count > 0) {

@@ -27,10 +27,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces a MariaDB server's data by mariadb-backup's copy of the donor's. The copy is received while the server goes on running.
- * It goes into the data directory itself, because it must be on the same file system and that directory may be a mount. Then the
- * server is stopped, its files are moved aside and the copy's take their places. If there is no room for both, the server is stopped
- * and its files are deleted first.
+ * Replaces a MariaDB server's data with a mariadb-backup stream from the donor. The backup is received while the server
+ * keeps running. It is stored inside the data directory, because it must be on the same file system and that directory
+ * may be a mount point. Then the server is stopped and its files are swapped for the backup's. If there is not enough
+ * space for both, the server is stopped and its files are deleted first.
  */
 final class MariadbBackupRestore {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbBackupRestore.class);
@@ -52,7 +52,7 @@ final class MariadbBackupRestore {
     private final String operation;
     private final Path dataDirectory;
 
-    /** The server's other replication channels. Their settings are files beside the data. */
+    /** The server's other replication channels. Their settings are stored in files in the data directory. */
     private final List<UnmanagedChannels.Channel> unmanagedChannels;
 
     MariadbBackupRestore(
@@ -77,7 +77,7 @@ final class MariadbBackupRestore {
         try {
             restore();
         } catch (EngineException e) {
-            // What is to be done depends on how far it went.
+            // The remedy depends on how far the restore got.
             String outcome = rebuilds.marker().content() == null
                     ? "; this server's data is as before"
                     : "; this server's data isn't whole: ask for a rebuild again";
@@ -164,7 +164,7 @@ final class MariadbBackupRestore {
         return new EngineException(operation + ": " + reason, e);
     }
 
-    /** Checks that the server can be rebuilt. A stopped server is accepted if an earlier attempt has failed half-way. */
+    /** Checks that the server can be rebuilt. A stopped server is accepted if an earlier attempt failed midway. */
     private void checkServer() throws EngineException {
         try (MysqlConnection session = local.openSession(statementDeadline())) {
             List<QueryResult> results = session.run(
@@ -189,7 +189,7 @@ final class MariadbBackupRestore {
         }
     }
 
-    /** The size and log state that a donor announces before it sends the copy. */
+    /** The size and binary log state that a donor sends before the backup. */
     private record BackupHeader(long bytes, String binlogState) {
         static BackupHeader read(BackupConnection connection, long deadline) throws IOException, EngineException {
             byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
@@ -217,7 +217,7 @@ final class MariadbBackupRestore {
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .redirectError(errorLog.toFile())
                 .start();
-        // A disk that hangs holds up the program, and that this thread.
+        // A hung disk blocks mbstream, which in turn blocks this thread.
         try (DeadlineTimer timer = new DeadlineTimer(deadline, extractor, connection)) {
             try (OutputStream out = extractor.getOutputStream()) {
                 pump(connection, header, out);
@@ -273,7 +273,7 @@ final class MariadbBackupRestore {
         }
     }
 
-    /** Kills the process and closes the link when the time is over, so that no thread goes on waiting for either. */
+    /** Kills the process and closes the connection at the deadline, so that no thread stays blocked on either. */
     private static final class DeadlineTimer implements AutoCloseable {
         private final CountDownLatch cancelled = new CountDownLatch(1);
         private volatile boolean expired;
@@ -306,7 +306,10 @@ final class MariadbBackupRestore {
         }
     }
 
-    /** The copy's position: the last column of its info file's only line. There is none if the donor has no binary log. */
+    /**
+     * The backup's GTID position: the last column of the only line of its info file. It is absent if the donor has no
+     * binary log.
+     */
     private String readPosition(Path incoming) throws IOException, EngineException {
         Path file = incoming.resolve("xtrabackup_binlog_info");
         if (!Files.exists(file)) {
@@ -339,12 +342,12 @@ final class MariadbBackupRestore {
         }
     }
 
-    /** Waits for the server, gives it the copy's position, and leaves it fenced and following nobody. */
+    /** Waits for the server, sets the backup's position, and leaves the server fenced and without a source. */
     private void finish(String binlogState, String position, Path oldDataDirectory)
             throws EngineException, IOException {
         String mergedState = mergeBinlogState(binlogState, position);
         String statements =
-                // Binary logs may be elsewhere than the data, and those of the time before are still there.
+                // Binary logs may be outside the data directory, in which case the old ones still exist.
                 "SET GLOBAL read_only=1; STOP ALL SLAVES; RESET SLAVE ALL; RESET MASTER;"
                         + "SET GLOBAL gtid_binlog_state=" + SqlLiterals.quote(mergedState)
                         + "; SET GLOBAL gtid_slave_pos=" + SqlLiterals.quote(position);
@@ -356,7 +359,7 @@ final class MariadbBackupRestore {
                 if (e.kind() != MysqlException.Kind.CONNECTION_LOST || System.nanoTime() - deadline >= 0) {
                     throw rebuilds.commands().failure(operation, e);
                 }
-                // Whoever supervises it starts it again.
+                // Its supervisor restarts it.
                 LOG.warn("{}: the server ended while it was given the copy's position", operation);
             }
         }
@@ -384,8 +387,8 @@ final class MariadbBackupRestore {
     }
 
     /**
-     * The newest known GTID of each server in each domain. Without the earlier writers, a server made from a copy would seem to lack
-     * their transactions. A domain's newest GTID must come last.
+     * The newest known GTID of each server in each domain. Without the earlier writers, a restored server would appear
+     * to be missing their transactions. A domain's newest GTID must come last.
      */
     private static String mergeBinlogState(String binlogState, String position) {
         MariadbGtidSet all = ((MariadbGtidSet) PositionKind.MARIADB_GTID.parse(binlogState))

@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 
-/** MariaDB's statements and answers for its connections to sources. */
+/** MariaDB's statements and result parsing for replication channels. */
 final class MariadbChannels implements UnmanagedChannels.Dialect {
     @Override
     public String listSql() {

@@ -11,21 +11,21 @@ import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.agent.process.ServerProcess;
 
 /**
- * A MariaDB server's data directory, while a copy replaces its content. All changes are made as the directory's owner. Root would
- * follow links that an intruder on the server has planted, and write, delete and give away files elsewhere.
+ * A MariaDB data directory during a restore. All changes are made as the directory's owner. Root would follow symbolic
+ * links planted by an attacker who controls the server, and write, delete or chown files elsewhere.
  */
 final class MariadbDataDirectory {
     /** The prefix of the agent's own entries. The server ignores names that begin with a dot. */
     private static final String AGENT_PREFIX = ".ha-arbiter-";
 
-    /** The files that stay when the rest is replaced: they hold none of the server's data. */
+    /** The files that a restore preserves: they hold no server data. */
     private static final String PRESERVED_FILES = ".*\\.(pem|crt|cer|key|flag)";
 
     private static final String BACKUP_METADATA_FILES = "xtrabackup_.*|backup-my\\.cnf|mariadb_backup_.*";
 
     /**
-     * The sed script that deletes all other options from backup-my.cnf: they could make mariadb-backup load plugins of the donor's
-     * choice.
+     * The sed script that removes all but the listed options from backup-my.cnf. Others could make mariadb-backup load
+     * plugins chosen by the donor.
      */
     private static final String OPTION_FILTER_SCRIPT =
             "/^(\\[mysqld\\]|innodb_(checksum_algorithm|data_file_path|log_file_size|page_size"
@@ -33,7 +33,7 @@ final class MariadbDataDirectory {
 
     private static final Path DEV_NULL = Path.of("/dev/null");
 
-    /** The most names in one command line, whose length is limited. */
+    /** The maximum number of file names per command line, whose length is limited. */
     private static final int BATCH_SIZE = 500;
 
     private final Path data;
@@ -69,7 +69,10 @@ final class MariadbDataDirectory {
         }
     }
 
-    /** The directory that receives the copy. It must be on the data's file system, and the data directory may be a mount. */
+    /**
+     * The directory that receives the backup. It must be on the data's file system, and the data directory may be a
+     * mount point.
+     */
     Path incoming() {
         return incoming;
     }
@@ -91,17 +94,17 @@ final class MariadbDataDirectory {
         ExternalTools.run(operation, asOwner(List.of(command)), DEV_NULL, deadline);
     }
 
-    /** Deletes what an earlier copy has left behind. */
+    /** Deletes the leftovers of an earlier restore. */
     void cleanUp() throws EngineException {
         run("rm", "-rf", incoming.toString(), oldData.toString());
     }
 
-    /** Creates the directory for the copy. */
+    /** Creates the directory for the backup. */
     void createIncoming() throws EngineException {
         run("mkdir", incoming.toString());
     }
 
-    /** Prepares the received copy, so that a server can use it as its data. */
+    /** Prepares the received backup for use as a data directory. */
     void prepare(Path backupTool) throws EngineException {
         run(
                 "sed",
@@ -110,7 +113,7 @@ final class MariadbDataDirectory {
                 OPTION_FILTER_SCRIPT,
                 incoming.resolve("backup-my.cnf").toString());
         run(backupTool.toString(), "--no-defaults", "--prepare", "--target-dir=" + incoming);
-        // Neither program waits until its files are on the disk.
+        // Neither program syncs its files to disk.
         run("sync", "-f", incoming.toString());
     }
 
@@ -119,7 +122,7 @@ final class MariadbDataDirectory {
         runInBatches(List.of("rm", "-rf"), dataFiles(), List.of());
     }
 
-    /** Puts the copy in the place of the server's data. */
+    /** Replaces the server's data with the backup. */
     void replace() throws EngineException, IOException {
         run("mkdir", oldData.toString());
         runInBatches(List.of("mv"), dataFiles(), List.of(oldData.toString()));

@@ -7,9 +7,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes the delay (MASTER_DELAY) off a MariaDB replica that an operator has chosen to be the primary. The server changes the delay
- * only while both threads are stopped. It then forgets what it has received, acknowledged writes too, unless it is told where in its
- * relay log to go on. From there on it counts by files instead of GTIDs, until {@link #switchToGtid}.
+ * Removes MASTER_DELAY from a MariaDB replica that an operator has chosen to promote. The delay can change only while
+ * both replication threads are stopped. The server then discards its relay log, including acknowledged writes, unless
+ * it is given a relay log position to resume from. From then on it uses file positions instead of GTIDs, until
+ * {@link #switchToGtid}.
  */
 final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
@@ -24,10 +25,10 @@ final class MariadbDelay {
     private MariadbDelay() {}
 
     /**
-     * Takes the delay off a server that must apply everything up to a position. Does nothing if there is no delay, or if some of those
-     * changes aren't received yet.
+     * Removes the delay from a server that must apply everything up to a position. Does nothing if there is no delay,
+     * or if the server has not yet received all those transactions.
      *
-     * @return whether a delay was taken off
+     * @return whether a delay was removed
      */
     static boolean remove(
             CommandRunner commands,
@@ -59,8 +60,8 @@ final class MariadbDelay {
     }
 
     /**
-     * True if the replica applies changes late on purpose. Such a replica needn't apply what it received before it follows another
-     * source. The candidate has all of it, and sends it again.
+     * True for a delayed replica. It need not apply its relay log before it is repointed: the candidate has all those
+     * transactions and sends them again.
      */
     static boolean isDelayed(CommandRunner commands, long deadline) throws EngineException {
         QueryResult status =

@@ -4,7 +4,10 @@ import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
-/** Finds the settings that keep a MariaDB server from being a primary, or its replicas from having all its data. */
+/**
+ * Finds the settings that make a MariaDB server ineligible as a primary, or that would leave its replicas with
+ * incomplete data.
+ */
 final class MariadbEligibilityChecks {
     /** The replication filters, each of which can be changed while the server runs. */
     private static final List<String> FILTERS = List.of(
@@ -26,14 +29,14 @@ final class MariadbEligibilityChecks {
                     + "'slave_exec_mode','replicate_events_marked_for_skip','"
                     + String.join("','", FILTERS) + "')";
 
-    /** The privileges without which the agent can't open a server. */
+    /** The privileges that the agent needs to enable writes. */
     private static final List<String> PROMOTION_PRIVILEGES =
             List.of("READ_ONLY ADMIN", "REPLICATION MASTER ADMIN", "REPLICATION SLAVE ADMIN", "RELOAD");
 
     private MariadbEligibilityChecks() {}
 
     /**
-     * Judges what can change while the server runs.
+     * Checks the dynamic settings.
      *
      * @param hasSource true if the server has a source in its group
      */
@@ -89,8 +92,8 @@ final class MariadbEligibilityChecks {
             if (name.isEmpty()) {
                 checkManagedChannel(channels, i, found);
             } else if (!ignoresDuplicates) {
-                // The group's primary has an older part of the other source's changes, and refuses who is ahead of it
-                // (error 1236).
+                // The group's primary may be behind this replica on the external source's transactions, and rejects a
+                // replica that is ahead of it (error 1236).
                 found.addProblem(
                         Problem.warning(
                                 ProblemCode.EXTERNAL_CHANNEL_CONFLICT,
@@ -101,7 +104,7 @@ final class MariadbEligibilityChecks {
         }
     }
 
-    /** Judges the channel from the group's primary. */
+    /** Checks the channel from the group's primary. */
     private static void checkManagedChannel(QueryResult channels, int row, ProblemCollector found) {
         for (String name : CHANNEL_FILTERS) {
             String rule = channels.text(row, "Replicate_" + name);
@@ -119,7 +122,10 @@ final class MariadbEligibilityChecks {
         MysqlEligibilityChecks.reportFilter(found, name, rule, "STOP SLAVE; " + fixSql + "; START SLAVE");
     }
 
-    /** Judges the agent's privileges. Returns whether the agent can turn the event scheduler on and off, and enable events. */
+    /**
+     * Checks the agent's privileges. Returns whether the agent can turn the event scheduler on and off, and enable
+     * events.
+     */
     static boolean checkPrivileges(MysqlConnection session, String user, long deadline, ProblemCollector found)
             throws MysqlException {
         List<QueryResult> results =

@@ -32,10 +32,13 @@ public final class MariadbEngine extends SqlEngine {
     private static final long DISCONNECT_TIMEOUT_NANOS = 60_000_000;
     private static final long FENCE_TIMEOUT_NANOS = 100_000_000;
 
-    /** A source that was heard more recently than this is expected to answer a replica that disconnects. */
+    /** A source with more recent contact than this is expected to respond when the replica disconnects. */
     private static final long SOURCE_IDLE_MILLIS = 400;
 
-    /** The first pause between two connection resets; it doubles each time. Each reset takes a processor from the server for 1 to 3 ms. */
+    /**
+     * The initial pause between connection resets; it doubles each time. Each reset takes 1 to 3 ms of CPU time from
+     * the server.
+     */
     private static final long INITIAL_RESET_PAUSE_NANOS = 2_000_000;
 
     private static final long POST_KILL_PAUSE_NANOS = 50_000_000;
@@ -47,17 +50,23 @@ public final class MariadbEngine extends SqlEngine {
 
     private static final int NOT_CONFIGURED = 1200;
 
-    /** The error for a missing or damaged file of replication settings, or a relay log that such a file names. */
+    /** The error for a missing or corrupt replication metadata file, or a relay log that it refers to. */
     private static final int MASTER_INFO_ERROR = 1201;
 
-    /** The query for what was applied, and what each server wrote into the binary log. The latter shows diverged histories. */
+    /**
+     * Queries the applied position and each server's last GTID in the binary log. The latter reveals diverged
+     * histories.
+     */
     private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
 
     private volatile String purged = "";
     /** The position at which the last attempt to apply everything ended. Only the command thread uses it. */
     private String stuckAt = "";
 
-    /** The applier's progress over all attempts to change the source; one attempt may be too short to tell. Command thread only. */
+    /**
+     * Tracks the applier across repoint attempts, because one attempt may be too short to detect a stall. Command
+     * thread only.
+     */
     private ApplierStallDetector repointStallDetector = new ApplierStallDetector();
 
     private final MariadbDelay.ReceiverControl receiverControl = this::stopReceiver;
@@ -65,15 +74,15 @@ public final class MariadbEngine extends SqlEngine {
     private final @Nullable TlsContext tls;
     private final @Nullable BackupServer backupServer;
 
-    /** The agent may turn the event scheduler on and off, and does. */
+    /** True if the agent has the privileges to control the event scheduler, and does so. */
     private volatile boolean controlsScheduler;
 
     private final MariadbScheduler scheduler;
 
     /**
-     * Starts watching, and hands out copies where there is a port for them; the server may come later.
+     * Starts monitoring, and serves backups if a backup port is configured. The server need not be running yet.
      *
-     * @throws org.haarbiter.common.settings.SettingsException where the TLS files can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the TLS files are unusable
      */
     public MariadbEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MARIADB, new MariadbChannels());
@@ -118,11 +127,11 @@ public final class MariadbEngine extends SqlEngine {
                 purged);
     }
 
-    /** Learns which GTIDs were purged: the oldest binary log begins with the newest GTIDs of the purged logs before it. */
+    /** Reads the purged GTIDs: the oldest binary log starts with the newest GTIDs of the purged logs before it. */
     @Override
     public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
-        // It waits for as long as commits wait for acknowledgements.
+        // This statement blocks while commits wait for acks.
         QueryResult events =
                 connection.run(server, "SHOW BINLOG EVENTS LIMIT 4", deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
@@ -176,7 +185,7 @@ public final class MariadbEngine extends SqlEngine {
                 case "No" -> ReplicaStatus.ReceiverState.STOPPED;
                 default -> ReplicaStatus.ReceiverState.CONNECTING;
             };
-            // With both threads stopped the relay log is worth nothing: the next start drops it.
+            // With both threads stopped the relay log does not count: the next start discards it.
             if (applierRunning || receiver != ReplicaStatus.ReceiverState.STOPPED) {
                 received = union(received, parse(channel.text(0, "Gtid_IO_Pos")));
             }
@@ -271,19 +280,20 @@ public final class MariadbEngine extends SqlEngine {
         long start = System.nanoTime();
         ResumableQuery readOnlyQuery = new ResumableQuery("SET GLOBAL read_only=1");
         boolean readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
-        // Whoever waits for an acknowledgement must not hear of it any more: their commits are let go in the next step.
+        // Disconnect clients that wait for an ack first: the next step releases their commits, and they must not see a
+        // success.
         int resetCount = local.resetConnections();
         killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         if (!readOnly) {
             readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
         while (!readOnly && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
-            // It waits for what the clients are at, and some of them may not have been cut yet.
+            // Setting read_only waits for running client statements, and some clients may still be connected.
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
             killClientSessions(target, stepDeadline);
             readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
             if (!readOnly) {
-                // A server whose queue of connections is full refuses at once.
+                // A server with a full listen queue refuses connections immediately; avoid a busy loop.
                 LockSupport.parkNanos(Math.min(stepDeadline - System.nanoTime(), gracePeriod.remainingNanos()));
             }
         }
@@ -334,7 +344,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     String readOnlySql() {
-        // An event whose definer may write on a read-only server would go on and do so.
+        // An event whose definer can bypass read_only would keep writing.
         if (!controlsScheduler) {
             return "SET GLOBAL read_only=1";
         }
@@ -366,8 +376,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Restarts a stopped applier on the relay log; true if anything was left to apply. A normal start would drop the received changes,
-     * acknowledged or not.
+     * Restarts a stopped applier on the existing relay log; true if anything was left to apply. A normal start would
+     * discard the received transactions, including acknowledged ones.
      */
     private boolean resumeRelayLog(ServerProcess server, Position applied, long deadline) throws EngineException {
         String operation = "looking what was received";
@@ -376,18 +386,19 @@ public final class MariadbEngine extends SqlEngine {
         if (status.isEmpty() || applied.covers(parse(status.text(0, "Gtid_IO_Pos")))) {
             return false;
         }
-        // What follows goes into a new one, as after a restart.
+        // Later events go into a new relay log, as after a restart.
         commands.run("ending the relay log", "FLUSH RELAY LOGS", deadline);
         relayRecovery.resume(commands, server.instance(), status, deadline);
         return true;
     }
 
     /**
-     * Stops the receiving thread. If the source's host doesn't answer, the statement takes 2 s: the replica connects once more to end
-     * its session there. So that connection is reset until the statement returns. If the agent may not reset connections and the source
-     * has become quiet, the thread is killed first.
+     * Stops the receiver thread. If the source's host is unreachable, the statement takes 2 s, because the replica
+     * reconnects to kill its session there. That connection is therefore reset until the statement returns. If the
+     * agent cannot reset connections and the source is idle, the thread is killed first.
      *
-     * @return the statement's result, followed by the results of {@link SqlObserver#fullProbeSql}; empty if the server has no source
+     * @return the statement's result, followed by the results of {@link SqlObserver#fullProbeSql}; empty if the server
+     *     has no source
      */
     private List<QueryResult> stopReceiver(String operation, long deadline) throws EngineException {
         ReplicaStatus status = observer.lastReplication();
@@ -399,7 +410,7 @@ public final class MariadbEngine extends SqlEngine {
             killReceiver(operation, deadline);
         }
         long startNanos = System.nanoTime();
-        // A reader's table lock holds up the applier, and with it whoever stops replication.
+        // A reader's table lock blocks the applier, which in turn blocks STOP SLAVE.
         long readerDeadline =
                 startNanos + Math.min(ApplierStallDetector.STALL_TIMEOUT_NANOS, Math.max(0, deadline - startNanos) / 2);
         boolean disconnected = false;
@@ -439,7 +450,7 @@ public final class MariadbEngine extends SqlEngine {
                         operation, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND='Slave_IO'", deadline)
                 .get(0);
         if (threads.size() > 1) {
-            // One of them is a person's, to another source, and nothing shows which.
+            // One of them belongs to an unmanaged channel, and they cannot be distinguished.
             return;
         }
         for (int i = 0; i < threads.size(); i++) {
@@ -450,7 +461,7 @@ public final class MariadbEngine extends SqlEngine {
                     System.nanoTime() + QUERY_WAIT_NANOS);
         }
         if (!threads.isEmpty()) {
-            // Nothing shows when the killed thread has come to where the next statement frees it at once.
+            // There is no way to observe when the killed thread is ready to be stopped without delay.
             LockSupport.parkNanos(POST_KILL_PAUSE_NANOS);
         }
     }
@@ -476,8 +487,9 @@ public final class MariadbEngine extends SqlEngine {
             enableWritesThenStop(request, leaseValid, deadline);
             return;
         }
-        // The applier first: the position shows its last transaction a moment before that one's commit has ended, which
-        // would then wait for an acknowledgement that never comes. Before opening: no commit may go through without.
+        // Stop the applier first: its last transaction appears in the position just before the commit finishes, and
+        // that commit would wait forever for an ack. Require acks before enabling writes, so that no commit succeeds
+        // without them.
         commands.run(
                 "requiring " + request.requiredAcks() + " acknowledgements",
                 (status == null || status.source() != null ? "STOP SLAVE;" : "")
@@ -488,8 +500,9 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Opens writes, then stops replication: a drained source has nothing more to send, so clients needn't wait for the stop. Both go in
-     * one request, so that the agent's death can't leave an open server that acknowledges to another.
+     * Enables writes, then stops replication: a drained source has nothing more to send, so clients need not wait for
+     * the stop. Both go in one request, so that an agent crash cannot leave a writable server that still sends acks to
+     * another.
      */
     private void enableWritesThenStop(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
             throws EngineException {
@@ -506,7 +519,7 @@ public final class MariadbEngine extends SqlEngine {
                 throw commands.failure(operation, e);
             }
         }
-        // Mostly it is the source that doesn't answer.
+        // The usual cause is an unresponsive source.
         stopReceiver(operation, deadline);
         if (!parseProbe(commands.run(operation, probeSql(), deadline).get(0)).writable()) {
             throw new EngineException(operation + ": the server hasn't opened them");
@@ -514,11 +527,12 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * As {@link #awaitApplied}, for a replica that is about to follow a server that has all those changes. A replica that makes no
-     * progress between two attempts never will, as with a transaction whose rest didn't come. The new source sends the remainder again.
+     * As {@link #awaitApplied}, for a replica whose next source has all those transactions. A replica that makes no
+     * progress between two attempts is treated as stuck, for example on a partially received transaction. The new
+     * source resends the remainder.
      *
-     * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the applier are
-     *     disconnected
+     * @param newSource true if the source changes. Its commits may wait for this replica, so readers that block the
+     *     applier are disconnected
      */
     private QueryResult awaitAppliedOrStall(QueryResult positions, String target, boolean newSource, long deadline)
             throws EngineException {
@@ -545,8 +559,8 @@ public final class MariadbEngine extends SqlEngine {
     /**
      * Waits until the server has applied everything up to the position.
      *
-     * @param positions the result of {@link #POSITIONS_SQL} a moment ago
-     * @return the result of that query now
+     * @param positions a recent result of {@link #POSITIONS_SQL}
+     * @return the current result of that query
      */
     private QueryResult awaitApplied(
             QueryResult positions, String target, @Nullable ApplierStallDetector stallDetector, long deadline)
@@ -555,7 +569,7 @@ public final class MariadbEngine extends SqlEngine {
         boolean polled = false;
         boolean delayRemoved = false;
         while (true) {
-            // Its own writes of an earlier time are in the binary log only, and MASTER_GTID_WAIT doesn't look there.
+            // The server's own earlier writes are only in the binary log state, which MASTER_GTID_WAIT ignores.
             if (union(parse(positions.text(0, 0)), parse(positions.text(0, 1))).covers(parse(target))) {
                 if (delayRemoved) {
                     MariadbDelay.switchToGtid(commands, deadline);
@@ -573,7 +587,7 @@ public final class MariadbEngine extends SqlEngine {
                             + ApplierErrorTracker.summarize(status.applierError()));
                 }
                 if (status.semiSync().sourceEnabled()) {
-                    // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
+                    // Otherwise the applier's commits wait forever for acks from a replica that already has them.
                     commands.run(operation, "SET GLOBAL rpl_semi_sync_master_enabled=0", deadline);
                 }
                 MariadbGtidSet applied = union(parse(positions.text(0, 0)), parse(positions.text(0, 1)));
@@ -664,7 +678,7 @@ public final class MariadbEngine extends SqlEngine {
                 }
                 repoint(request.source(), status, results.get(1), semiSyncSql, operation, deadline);
             } else {
-                // A connection that a person set up mostly tries again after a minute only.
+                // A manually configured channel usually reconnects only once a minute.
                 boolean retriesEverySecond = channel.isEmpty() || channel.number(0, "Connect_Retry", 1) == 1;
                 configureSource(request, status, retriesEverySecond, results.get(1), semiSyncSql, operation, deadline);
             }
@@ -672,8 +686,8 @@ public final class MariadbEngine extends SqlEngine {
             if (!(e.getCause() instanceof MysqlException cause) || cause.code() != MASTER_INFO_ERROR) {
                 throw e;
             }
-            // It was killed while it dropped its relay logs, and refuses every statement but this one. What they held
-            // can't be read by anybody, and it asks its source again from what it has applied.
+            // The server was killed while deleting its relay logs, and rejects every replication statement except RESET
+            // SLAVE ALL. The logs are unreadable anyway, so it resumes from its applied position.
             LOG.warn("{}: {}; its replication settings are made anew", operation, cause.getMessage());
             commands.run(operation, "RESET SLAVE ALL", deadline);
             List<QueryResult> refreshed =
@@ -695,8 +709,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Starts applying the relay logs from before a restart. Call it before the first command that may start replication, or asks what
-     * the server holds.
+     * Starts applying the relay logs from before a restart. Call it before the first command that may start replication
+     * or that reads the server's position.
      */
     private void recoverRelayLog(ServerProcess server, long deadline) throws EngineException {
         if (!relayRecovery.isRecovered(server.instance())) {
@@ -711,8 +725,9 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Waits a moment until a connection that counts by files has applied what it received. No GTID shows those changes, and changing the
-     * connection drops them. Only the source may have them too, and it may die. Changes that aren't applied in time are requested again.
+     * Briefly waits until a channel that uses file positions has applied its relay log. No GTID shows those
+     * transactions, and reconfiguring the channel discards them. The only other server that has them may be the source,
+     * which can fail. Transactions that are not applied in time are fetched again.
      */
     private void awaitAppliedByFilePosition(String operation, long deadline) throws EngineException {
         if (stopReceiver(operation, deadline).isEmpty()) {
@@ -747,7 +762,7 @@ public final class MariadbEngine extends SqlEngine {
                 && status.applierRunning()
                 && !MariadbDelay.isDelayed(commands, deadline)) {
             long halfTimeoutNanos = (deadline - System.nanoTime()) / 2;
-            // Nobody else may have what it would drop here at the second attempt.
+            // Prevent a second attempt from discarding the relay log: no other server may have its transactions.
             stuckAt = "";
             try {
                 repoint(request.source(), status, positions, semiSyncSql, operation, deadline - halfTimeoutNanos);
@@ -755,7 +770,7 @@ public final class MariadbEngine extends SqlEngine {
                 if (e.getCause() != null) {
                     throw e;
                 }
-                // What it has received is worth more.
+                // Keeping the received transactions matters more than the retry interval.
                 LOG.warn("{}: after a break it goes on trying once in a long while: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
@@ -765,7 +780,8 @@ public final class MariadbEngine extends SqlEngine {
                 stopReceiver(operation, deadline);
             }
             if (!semiSyncSql.isEmpty() || stopped || !status.applierRunning()) {
-                // Also after error 1236, which the server doesn't retry: the source has caught up by now, or will have.
+                // Also after error 1236, which the server does not retry: the source has caught up by now, or soon
+                // will.
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else {
@@ -773,7 +789,7 @@ public final class MariadbEngine extends SqlEngine {
         }
     }
 
-    // Surplus and rebuilding.
+    // Errant transactions and rebuilds.
 
     @Override
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
@@ -796,10 +812,10 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     /**
-     * Points the replica to another source.
+     * Repoints the replica to another source.
      *
-     * @param initialStatus the replication state a moment ago
-     * @param positions the result of {@link #POSITIONS_SQL} at the same moment
+     * @param initialStatus a recent replication status
+     * @param positions the result of {@link #POSITIONS_SQL} at the same time
      */
     private void repoint(
             HostPort source,
@@ -816,7 +832,7 @@ public final class MariadbEngine extends SqlEngine {
             status = results.isEmpty() ? status : observer.updateReplication(results, 1);
         }
         if (status.applierRunning() && !MariadbDelay.isDelayed(commands, deadline)) {
-            // Stopping the applier as well drops what it hasn't applied yet.
+            // Stopping the applier too would discard the unapplied relay log.
             positions = awaitAppliedOrStall(
                     positions, status.received().toString(), !source.equals(initialStatus.source()), deadline);
         } else if (initialStatus.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
@@ -829,7 +845,7 @@ public final class MariadbEngine extends SqlEngine {
                 (newChannel ? "" : "STOP SLAVE;") + semiSyncSql + "CHANGE MASTER TO MASTER_HOST="
                         + SqlLiterals.quote(source.host())
                         + ", MASTER_PORT=" + source.port()
-                        // With this account the agents have tried beforehand whether they can log in there.
+                        // The agents' connectivity checks have tested the login with this account.
                         + ", MASTER_USER="
                         + SqlLiterals.quote(settings().replication().user()) + ", MASTER_PASSWORD="
                         + SqlLiterals.quote(settings().replication().password())

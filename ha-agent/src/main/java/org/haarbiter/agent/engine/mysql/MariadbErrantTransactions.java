@@ -15,8 +15,8 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The transactions in MariaDB's binary logs after the points up to which the primary has the same history. Within a domain the
- * history is one line of growing sequence numbers. Everything after the newest GTID that both servers have is surplus.
+ * The errant transactions in a MariaDB server's binary logs. Within a domain the history is linear, with increasing
+ * sequence numbers. Everything after the newest GTID that this server shares with the primary is errant.
  */
 final class MariadbErrantTransactions implements ErrantTransactionExporter.Selection {
     private static final Pattern GTID = Pattern.compile("#\\d{6} .*\\tGTID (\\d+-\\d+-\\d+)(\\s.*)?");
@@ -42,7 +42,7 @@ final class MariadbErrantTransactions implements ErrantTransactionExporter.Selec
      */
     MariadbErrantTransactions(MariadbGtidSet primary, MariadbGtidSet logged, MariadbGtidSet applied) {
         List<Gtid> primaryGtids = gtids(primary);
-        // Somebody may have written a domain into gtid_slave_pos of which no server has a transaction.
+        // An operator may have set a domain in gtid_slave_pos for which no server has a transaction.
         Set<Long> activeDomains = Stream.concat(gtids(logged).stream(), primaryGtids.stream())
                 .map(Gtid::domain)
                 .collect(Collectors.toSet());
@@ -61,7 +61,7 @@ final class MariadbErrantTransactions implements ErrantTransactionExporter.Selec
                 }
             }
         }
-        // Who was made from a copy has no more of the time before than this in its logs.
+        // A server restored from a backup has no earlier history in its binary logs, only this position.
         for (Gtid local : gtids(applied)) {
             for (Gtid remote : primaryGtids) {
                 if (local.domain() == remote.domain()

@@ -10,12 +10,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Recovers the changes that a MariaDB replica had received but not applied when its server ended. They are in the relay logs, and
- * the next START SLAVE drops them, though they were acknowledged. After an outage of all servers they may be all that is left of the
- * newest writes. So they are applied first, from the place in the logs where the server stopped. That works by files only, not by
- * GTIDs (as {@link MariadbDelay} says, too).
+ * Recovers the transactions that a MariaDB replica had received but not applied when its server stopped. The next START
+ * SLAVE would discard the relay logs, although their transactions were acknowledged. After an outage of all servers
+ * they may be the only record of the newest writes. They are therefore applied first, from where the applier stopped.
+ * This requires file positions instead of GTIDs (see also {@link MariadbDelay}).
  *
- * <p>One command at a time; {@link #received} and {@link #lostMillis} from any thread.
+ * <p>Commands must not run concurrently; {@link #received} and {@link #lostMillis} are thread-safe.
  */
 final class MariadbRelayLogRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbRelayLogRecovery.class);
@@ -35,9 +35,9 @@ final class MariadbRelayLogRecovery {
     private volatile MariadbGtidSet received = EMPTY;
     private volatile boolean complete;
 
-    /** The findings of one read through the relay logs. */
+    /** The result of one scan of the relay logs. */
     private static final class ScanResult {
-        /** True if the logs connect to what the server has applied: nothing is missing before the rest. */
+        /** True if there is no gap between the applied position and the logs. */
         private boolean contiguous;
 
         private MariadbGtidSet unapplied = EMPTY;
@@ -48,10 +48,13 @@ final class MariadbRelayLogRecovery {
         /** True if the current transaction is a single statement, which no COMMIT follows. */
         private boolean singleStatement;
 
-        /** True if the newest log holds only what the server writes into it at its start. */
+        /** True if the newest log contains only the events that the server writes at startup. */
         private boolean untouched;
 
-        /** The unapplied transaction that has begun. The logs may hold only a part of the last one, which was never acknowledged. */
+        /**
+         * The current unapplied transaction. The last one in the logs may be partial, in which case it was never
+         * acknowledged.
+         */
         private MariadbGtidSet openTransaction = EMPTY;
 
         private void onGtid(MariadbGtidSet gtids, MariadbGtidSet applied, String log, long offset) {
@@ -61,7 +64,7 @@ final class MariadbRelayLogRecovery {
                 return;
             }
             if (unapplied.isEmpty()) {
-                // It is the next.
+                // Check that it directly follows the applied position.
                 contiguous |= applied.canResumeFrom(gtids.predecessor()) && !applied.canResumeFrom(gtids);
                 file = log;
                 position = offset;
@@ -75,12 +78,15 @@ final class MariadbRelayLogRecovery {
         }
     }
 
-    /** The changes in the relay logs that will be applied in this run of the server; empty if unknown. */
+    /** The relay log transactions that the current server process will apply; empty if unknown. */
     Position received() {
         return received;
     }
 
-    /** {@link org.haarbiter.common.model.Eligibility#lostMillis} of this run of the server: 0 if the server was a replica and its logs are complete. */
+    /**
+     * {@link org.haarbiter.common.model.Eligibility#lostMillis} of the current server process: 0 if the server was a
+     * replica and its logs are complete.
+     */
     long lostMillis() {
         return complete ? 0 : -1;
     }
@@ -92,7 +98,7 @@ final class MariadbRelayLogRecovery {
         instance = "";
     }
 
-    /** Notes that the received changes are dropped now, since they can't be applied. */
+    /** Records that the received transactions are being discarded, because they cannot be applied. */
     void onDropped(MariadbGtidSet applied) {
         if (!applied.covers(received)) {
             complete = false;
@@ -100,16 +106,17 @@ final class MariadbRelayLogRecovery {
         received = EMPTY;
     }
 
-    /** True if the relay logs were already taken up in this run of the server. */
+    /** True if recovery has already run for this server process. */
     boolean isRecovered(String serverInstance) {
         return instance.equals(serverInstance);
     }
 
     /**
-     * Starts applying the relay logs; called once for each run of the server. Does nothing if somebody has started replication already.
+     * Starts applying the relay logs; called once per server process. Does nothing if replication has already been
+     * started.
      *
-     * @param serverInstance the server's current run
-     * @param applied the position that the server has applied
+     * @param serverInstance identifies the current server process
+     * @param applied the server's applied position
      */
     void recover(CommandRunner commands, String serverInstance, MariadbGtidSet applied, long deadline)
             throws EngineException {
@@ -119,7 +126,8 @@ final class MariadbRelayLogRecovery {
                 !status.isEmpty() && status.text(0, "Slave_SQL_Running").equals("Yes");
         if (!status.isEmpty()
                 && status.text(0, "Slave_IO_Running").equals("No")
-                // By files: begun by the agent before this one, or by a command that was answered too late.
+                // An applier that uses file positions was started by the previous agent process, or by a command that
+                // timed out.
                 && (!applierRunning || status.text(0, "Using_Gtid").equals("No"))
                 && !status.text(0, "Master_Host").isEmpty()) {
             try {
@@ -135,7 +143,7 @@ final class MariadbRelayLogRecovery {
                 if (e.kind() != MysqlException.Kind.REJECTED) {
                     throw commands.failure(OPERATION, e);
                 }
-                // A log that ends in the middle of an event, for one.
+                // For example, a log that ends in the middle of an event.
                 LOG.warn("{}: the relay logs can't be read ({})", OPERATION, e.getMessage());
             }
         }
@@ -143,8 +151,8 @@ final class MariadbRelayLogRecovery {
     }
 
     /**
-     * Starts applying the relay logs of a running server whose applier somebody has stopped. The received position is known without
-     * reading the logs.
+     * Starts applying the relay logs of a running server whose applier was stopped externally. The received position is
+     * known without scanning the logs.
      *
      * @param status the replication status
      */
@@ -198,7 +206,7 @@ final class MariadbRelayLogRecovery {
         return scan;
     }
 
-    /** Reads one relay log. Returns whether the log holds nothing but descriptions of its format. */
+    /** Scans one relay log. Returns whether it contains only format description events. */
     private static boolean read(
             CommandRunner commands, String log, long from, MariadbGtidSet applied, ScanResult scan, long deadline)
             throws EngineException, MysqlException {
@@ -211,8 +219,8 @@ final class MariadbRelayLogRecovery {
                             deadline)
                     .get(0);
             if (events.isEmpty() && next == FIRST_EVENT_OFFSET) {
-                // Each log begins with a description: the server was killed while it dropped this one, and doesn't say
-                // so.
+                // Every log starts with a format description. The server was killed while deleting this one, and
+                // reports no error for it.
                 throw MysqlException.rejected(NO_SUCH_LOG, log + " is empty");
             }
             for (int i = 0; i < events.size(); i++) {

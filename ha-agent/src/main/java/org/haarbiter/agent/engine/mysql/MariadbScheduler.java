@@ -5,8 +5,9 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
 /**
- * Keeps MariaDB's event scheduler off while an adopted server is read-only, because read_only does not stop every definer. Turns it on
- * for a primary only to undo that, or if the operator has set {@link MysqlSettings#manageEvents}. Any thread.
+ * Keeps MariaDB's event scheduler off while an adopted server is read-only, because read_only does not stop every
+ * definer. Turns it on for a primary only to undo that, or if the operator has set {@link MysqlSettings#manageEvents}.
+ * Thread-safe.
  */
 final class MariadbScheduler {
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
@@ -24,25 +25,25 @@ final class MariadbScheduler {
         this.managed = managed;
     }
 
-    /** Takes the value of event_scheduler from a probe. */
+    /** Records the value of event_scheduler from a probe. */
     void onProbe(String value) {
         enabled = value.equals("ON");
     }
 
-    /** Notes that the agent is about to turn the scheduler off. */
+    /** Records that the agent is about to turn the scheduler off. */
     void onSuspend() {
         if (enabled) {
             suspended = true;
         }
     }
 
-    /** Notes that the server is a new process, whose configuration file has set the scheduler. */
+    /** Records a server restart, after which the configuration file determines the scheduler's state. */
     void onRestart() {
         suspended = false;
     }
 
     /**
-     * Reports a primary whose events do not run, and turns the scheduler on or off where that is due.
+     * Reports a primary whose events do not run, and turns the scheduler on or off as needed.
      *
      * @param adopted false to change nothing
      */

@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import java.util.ArrayList;
 import java.util.List;
 
-/** MySQL's statements and answers for its replication channels. */
+/** MySQL's statements and result parsing for replication channels. */
 final class MysqlChannels implements UnmanagedChannels.Dialect {
     @Override
     public String listSql() {

@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Replaces a MySQL server's data by its CLONE plugin. The server drops its data, copies the donor's, ends itself and is restarted by
- * its supervisor. Offline mode keeps clients out all the time: the plugin refuses to work on a read-only server.
+ * Replaces a MySQL server's data with the clone plugin. The server drops its data, clones the donor's, exits and is
+ * restarted by its supervisor. Offline mode keeps clients out throughout, because the plugin does not run on a
+ * read-only server.
  */
 final class MysqlClone {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlClone.class);
@@ -25,8 +26,7 @@ final class MysqlClone {
     private static final long STATEMENT_TIMEOUT_NANOS = 10_000_000_000L;
 
     /**
-     * A copy that stands still for so long is given up. The server itself tries for 5 minutes to reach a donor that has died
-     * (MySQL 9.7).
+     * A clone that stalls for this long is aborted. The server itself retries a failed donor for 5 minutes (MySQL 9.7).
      */
     private static final long STALL_TIMEOUT_NANOS = 15_000_000_000L;
 
@@ -36,7 +36,10 @@ final class MysqlClone {
      */
     private static final long KILL_TIMEOUT_NANOS = 30_000_000_000L;
 
-    /** How long a supervisor is given to start a server that has ended itself, before the agent does it. */
+    /**
+     * How long the agent waits for a supervisor to restart the server after a clone, before it starts the server
+     * itself.
+     */
     private static final long SUPERVISOR_GRACE_NANOS = 10_000_000_000L;
 
     private static final int NO_SUPERVISOR = 3707;
@@ -55,10 +58,10 @@ final class MysqlClone {
     private final long deadline;
     private final String operation;
 
-    /** The channels that an operator has set up to sources elsewhere. */
+    /** The channels that an operator has configured to external sources. */
     private final List<UnmanagedChannels.Channel> unmanagedChannels;
 
-    /** The GTIDs that the server held before the copy. */
+    /** The server's executed GTIDs before the clone. */
     private String gtidsBeforeClone = "";
 
     /** True if an earlier attempt may have dropped the data. */
@@ -69,7 +72,7 @@ final class MysqlClone {
         /** Stops replication permanently. Only for a server whose data is about to be replaced. */
         void stopReplicationIfAny(String operation, long deadline) throws EngineException;
 
-        /** Removes the donor's sources from all channels: their settings came with the donor's data. */
+        /** Resets all channels, whose settings were cloned from the donor. */
         void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException;
     }
 
@@ -138,7 +141,7 @@ final class MysqlClone {
         finish(uuid, oldPid);
     }
 
-    /** Does all the steps that can fail without harm. */
+    /** Runs the non-destructive steps. */
     private void prepare(MysqlConnection session) throws EngineException, MysqlException {
         List<QueryResult> results = session.run(
                 "SELECT @@global.read_only, @@global.offline_mode;"
@@ -156,7 +159,7 @@ final class MysqlClone {
         session.run("SET GLOBAL offline_mode=1; SET GLOBAL super_read_only=1", statementDeadline());
         replication.stopReplicationIfAny(operation, deadline);
         if (results.get(2).variable("rpl_semi_sync_source_enabled").equals("ON")) {
-            // Its clients are gone: nobody hears that a commit was let go.
+            // The clients are disconnected, so none sees a released commit succeed.
             session.run("SET GLOBAL rpl_semi_sync_source_enabled=0", statementDeadline());
         }
         ReplicationTls tls = settings.replicationTls();
@@ -175,7 +178,7 @@ final class MysqlClone {
         }
     }
 
-    /** Runs the clone. The call ends when the server has all data and ends, or has ended, to restart with them. */
+    /** Runs the clone. Returns when the server has all the data and is exiting, or has exited, to restart with it. */
     private void runClone(MysqlConnection session) throws EngineException, MysqlException {
         String sslClause = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
         String cloneSql = "CLONE INSTANCE FROM "
@@ -270,7 +273,7 @@ final class MysqlClone {
         }
     }
 
-    /** Closes the server again after a failed clone. The exception says whether the data is gone. */
+    /** Fences the server again after a failed clone. The exception states whether the data was dropped. */
     private EngineException handleFailure(String reason) {
         try (MysqlConnection session = local.openSession(statementDeadline())) {
             session.run("SET GLOBAL super_read_only=1", statementDeadline());
@@ -294,7 +297,7 @@ final class MysqlClone {
         return new EngineException(operation + ": " + reason + "; this server's data is gone: ask for a rebuild again");
     }
 
-    /** Waits for the server to be back, and leaves it fenced and following nobody. */
+    /** Waits for the server to restart, and leaves it fenced and without a source. */
     private void finish(String uuid, int oldPid) throws EngineException {
         progress.onProgress("RESTART", 0, -1);
         try (MysqlConnection session = awaitRestart(oldPid)) {
@@ -329,9 +332,10 @@ final class MysqlClone {
     }
 
     /**
-     * A session with the server that has started with the copy.
+     * Returns a session with the server once it has restarted with the cloned data.
      *
-     * @param oldPid the pid of the process that made the copy, and may still answer until it ends; -1 where it ended long ago
+     * @param oldPid the process that ran the clone, which may respond until it exits; -1 if the clone completed in an
+     *     earlier attempt
      */
     private MysqlConnection awaitRestart(int oldPid) throws EngineException {
         long downSinceNanos = 0;

@@ -11,17 +11,17 @@ import org.haarbiter.agent.process.UnixSocket;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One session with the server. A statement whose answer doesn't come in time stays outstanding: the same answer can be
- * awaited again. Deadlines are by {@link System#nanoTime}. One thread at a time, but {@link #shutdown} from any.
+ * One session with the server. A statement that times out stays pending, and its response can be awaited again.
+ * Deadlines are {@link System#nanoTime} values. Not thread-safe, except for {@link #shutdown}.
  *
- * <p>Only for the local server's Unix socket; TCP connections use Connector/J. Measured with Connector/J 26.10 over junixsocket,
- * against MariaDB 10.11 and with the agent's JVM flags:
+ * <p>Only for the local server's Unix socket; TCP connections use Connector/J. Measured with Connector/J 26.10 over
+ * junixsocket, against MariaDB 10.11 and with the agent's JVM flags:
  *
  * <ul>
- *   <li>The driver closes the connection when a read times out. Probes and fencing must keep waiting for the same statement, and a
- *       server at its connection limit may not accept a new connection.
- *   <li>The first login and query take 380 ms of CPU time instead of 50 ms, which would delay fencing after the agent's exit.
- *       Later ones take 4.1 ms instead of 0.7 ms.
+ *   <li>The driver closes the connection when a read times out. Probes and fencing must keep waiting for the same
+ *       statement, and a server at its connection limit may not accept a new connection.
+ *   <li>The first login and query take 380 ms of CPU time instead of 50 ms, which would delay fencing after the agent's
+ *       exit. Later ones take 4.1 ms instead of 0.7 ms.
  *   <li>The two libraries load 870 classes and 12 MB of resident memory, compared with 150 classes and 2 MB.
  * </ul>
  */
@@ -47,10 +47,13 @@ final class MysqlConnection implements AutoCloseable {
     private static final int MAX_PACKET_BYTES = 0xffffff;
     private static final byte COM_QUERY = 3;
 
-    /** The clients' error number for an account whose authentication plugin isn't known here. */
+    /** The client error code for an unsupported authentication plugin. */
     static final int UNKNOWN_PLUGIN = 2059;
 
-    /** The time limit of a write. Writes don't wait: the data fits into the socket's buffer, unless the server reads nothing at all. */
+    /**
+     * The write timeout. Writes do not block, because the data fits into the socket buffer unless the server has
+     * stopped reading.
+     */
     private static final long WRITE_TIMEOUT_NANOS = 20_000_000;
 
     private enum Stage {
@@ -85,7 +88,7 @@ final class MysqlConnection implements AutoCloseable {
     /** The query that was sent last; null if the last statements were not resumable. */
     private @Nullable ResumableQuery lastQuery;
 
-    /** The passwords in the statements under way, which must appear in no message. The statements themselves aren't kept. */
+    /** The passwords in the pending statements, to redact from messages. The statements themselves are not kept. */
     private List<String> secrets = List.of();
 
     private final SqlChangeLog changeLog = new SqlChangeLog();
@@ -101,7 +104,7 @@ final class MysqlConnection implements AutoCloseable {
         this.password = password;
     }
 
-    /** Connects, without waiting; {@link #login} comes next. */
+    /** Connects without blocking; call {@link #login} next. */
     static MysqlConnection connect(Path path, String user, String password) throws IOException {
         return wrap(new MysqlTransport.Local(UnixSocket.connect(path)), user, password);
     }
@@ -120,7 +123,7 @@ final class MysqlConnection implements AutoCloseable {
         return serverVersion;
     }
 
-    /** The session's number on the server. */
+    /** The server's ID of this session. */
     long connectionId() {
         return connectionId;
     }
@@ -129,12 +132,12 @@ final class MysqlConnection implements AutoCloseable {
         return stage == Stage.READY;
     }
 
-    /** An answer is still to come. */
+    /** True if a response is pending. */
     boolean isPending() {
         return pending;
     }
 
-    /** Logs in. After TIMEOUT it can be called again, and carries on. */
+    /** Logs in. After a TIMEOUT, another call resumes the login. */
     void login(long deadlineNanos) throws MysqlException {
         while (stage != Stage.READY) {
             byte[] packet = readPacket(deadlineNanos);
@@ -160,7 +163,7 @@ final class MysqlConnection implements AutoCloseable {
         }
     }
 
-    /** The problem for an unreadable answer: another program may listen there, or a malicious one. */
+    /** The exception for a malformed response: the peer may be another program, or malicious. */
     private static MysqlException malformedResponse(RuntimeException e) {
         return MysqlException.connectionLost("the server's answer can't be read: " + e);
     }
@@ -178,12 +181,13 @@ final class MysqlConnection implements AutoCloseable {
         connectionId = readInt(packet, offset, 4);
         nonce = new byte[20];
         System.arraycopy(packet, offset + 4, nonce, 0, 8);
-        // Number 4, nonce 8, filler 1, capabilities 2, charset 1, status 2, capabilities 2, nonce length 1, filler 10.
+        // Connection ID 4, nonce 8, filler 1, capabilities 2, charset 1, status 2, capabilities 2, nonce length 1,
+        // filler 10.
         int nonceTailOffset = offset + 4 + 8 + 1 + 2 + 1 + 2 + 2 + 1 + 10;
         System.arraycopy(packet, nonceTailOffset, nonce, 8, 12);
         plugin = readString(packet, nonceTailOffset + 13);
         if (!AuthPlugins.isSupported(plugin)) {
-            // The account's own plugin is asked for in a moment.
+            // The server then requests a switch to the account's plugin.
             plugin = "mysql_native_password";
         }
         ByteArrayOutputStream out = new ByteArrayOutputStream();
@@ -223,7 +227,7 @@ final class MysqlConnection implements AutoCloseable {
         }
     }
 
-    /** Sends statements, separated by semicolons, and returns without their results: {@link #await} has them. */
+    /** Sends statements, separated by semicolons, without waiting. {@link #await} returns their results. */
     void send(String sql) throws MysqlException {
         if (pending) {
             throw new IllegalStateException("an earlier statement is still outstanding");
@@ -243,7 +247,7 @@ final class MysqlConnection implements AutoCloseable {
         changeLog.onSent(sql);
     }
 
-    /** The results of what was sent: one for each statement, empty for those without rows. */
+    /** Waits for the results: one for each statement sent, empty for those without rows. */
     List<QueryResult> await(long deadlineNanos) throws MysqlException {
         while (pending) {
             byte[] packet = readPacket(deadlineNanos);
@@ -256,7 +260,7 @@ final class MysqlConnection implements AutoCloseable {
         return results;
     }
 
-    /** Waits out what is outstanding, then sends and awaits. */
+    /** Waits for any pending response, then sends the statements and waits for their results. */
     List<QueryResult> run(String sql, long deadlineNanos) throws MysqlException {
         drainPending(deadlineNanos);
         send(sql);
@@ -273,7 +277,7 @@ final class MysqlConnection implements AutoCloseable {
         return await(deadlineNanos);
     }
 
-    /** Waits out what is outstanding; how it ended doesn't matter. */
+    /** Waits for any pending response, and discards its result or error. */
     void drainPending(long deadlineNanos) throws MysqlException {
         if (!pending) {
             return;
@@ -334,7 +338,7 @@ final class MysqlConnection implements AutoCloseable {
 
     private static String columnName(byte[] packet) {
         int offset = 0;
-        // Catalogue, schema, table, original table; then the name.
+        // The catalog, schema, table and original table precede the name.
         for (int i = 0; i < 4; i++) {
             offset = skipLength(packet, offset) + (int) readLength(packet, offset);
         }
@@ -365,7 +369,7 @@ final class MysqlConnection implements AutoCloseable {
         return MysqlException.rejected(code, PasswordRedactor.redactMessage(code, message, secrets));
     }
 
-    /** The next whole packet; on TIMEOUT the part received so far is kept. */
+    /** The next complete packet. On TIMEOUT, a partial packet stays buffered. */
     private byte[] readPacket(long deadlineNanos) throws MysqlException {
         while (true) {
             if (bufferEnd - bufferStart >= 4) {
@@ -466,7 +470,7 @@ final class MysqlConnection implements AutoCloseable {
         return offset >= data.length ? "" : new String(data, offset, eof - offset, StandardCharsets.UTF_8);
     }
 
-    /** Makes a wait in another thread end at once. */
+    /** Unblocks any thread that is waiting on this connection. */
     void shutdown() {
         transport.shutdown();
     }

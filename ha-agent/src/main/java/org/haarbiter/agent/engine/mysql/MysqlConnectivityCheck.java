@@ -11,7 +11,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tries another server of the group as a replica here would: whether it is there, and takes the replication account. */
+/**
+ * Checks, as the local replica would, that another member's server is reachable and accepts the replication account.
+ */
 final class MysqlConnectivityCheck {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlConnectivityCheck.class);
 
@@ -28,7 +30,7 @@ final class MysqlConnectivityCheck {
     private static final int OFFLINE_MODE = 3032;
     private static final int SECURE_TRANSPORT_REQUIRED = 3159;
 
-    /** Matches the right to replicate, but not the right to administer replicas, whose name begins in the same way. */
+    /** Matches the REPLICATION SLAVE privilege, but not REPLICATION SLAVE ADMIN. */
     private static final Pattern REPLICATION_GRANT =
             Pattern.compile("REPLICATION SLAVE(,| ON)|ALL PRIVILEGES ON \\*\\.\\*");
 
@@ -46,10 +48,11 @@ final class MysqlConnectivityCheck {
     }
 
     /**
-     * The reason why a replica couldn't follow that server; null if it could, as far as can be told from here.
+     * Returns why the local server could not replicate from that server; null if no reason was found.
      *
-     * @param localIdentity the names of the server beside this agent; null if unknown
-     * @param usesClientCertificate true if replicas here show a certificate of their own, which the agent hasn't got
+     * @param localIdentity the identity of the local server; null if unknown
+     * @param usesClientCertificate true if the local replica presents a client certificate, which the agent does not
+     *     have
      */
     @Nullable
     ConnectivityFailure run(@Nullable SqlServerIdentity localIdentity, boolean usesClientCertificate) {
@@ -59,7 +62,7 @@ final class MysqlConnectivityCheck {
             if (failure == null || verifier.usesTls()) {
                 return failure;
             }
-            // A connection that a person set up may be encrypted all the same, and stays so.
+            // A manually configured channel may use TLS anyway, and keeps that setting.
             return logIn(SourceTlsVerifier.encryptOnly(mariadb), localIdentity, usesClientCertificate) == null
                     ? null
                     : failure;
@@ -70,16 +73,16 @@ final class MysqlConnectivityCheck {
         }
     }
 
-    /** The settings that the other server's clients rely on; null until that server has let the account in. */
+    /** The remote server's client-visible settings; null until a login has succeeded. */
     @Nullable
     ConfigSnapshot remoteConfig() {
         return remoteConfig;
     }
 
     /**
-     * Tries to log in at the other server with the replication account.
+     * Logs in to the remote server with the replication account.
      *
-     * @param greetingOnly true if nothing can be concluded about the account
+     * @param greetingOnly true to ignore login failures, which would prove nothing about the account
      */
     private @Nullable ConnectivityFailure logIn(
             SourceTlsVerifier verifier, @Nullable SqlServerIdentity localIdentity, boolean greetingOnly) {
@@ -104,7 +107,7 @@ final class MysqlConnectivityCheck {
             case CONNECTION_LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
             case REJECTED ->
                 switch (e.code()) {
-                    // Whoever is fenced says so only to an account that it knows.
+                    // A fenced server returns this error only after successful authentication.
                     case OFFLINE_MODE -> null;
                     case USER_LIMIT_REACHED ->
                         String.valueOf(e.getMessage()).contains("per_hour")
@@ -117,7 +120,7 @@ final class MysqlConnectivityCheck {
                                 + alterUserSql("PASSWORD EXPIRE NEVER"));
                     case ACCOUNT_LOCKED, MARIADB_ACCOUNT_LOCKED ->
                         ConnectivityFailure.rejected(account + " is locked there: " + alterUserSql("ACCOUNT UNLOCK"));
-                    // These pass, and its own agent tells of them.
+                    // These are transient, and the server's own agent reports them.
                     case TOO_MANY_CONNECTIONS, TOO_MANY_USER_CONNECTIONS, SHUTTING_DOWN -> null;
                     case MysqlConnection.UNKNOWN_PLUGIN -> null;
                     case MysqlException.ACCESS_DENIED ->
@@ -131,9 +134,9 @@ final class MysqlConnectivityCheck {
     }
 
     /**
-     * The statements that mend the replication account on a primary whose commits wait for the locked-out replicas. A logged ALTER USER
-     * would wait for them too, and block all logins meanwhile. So it runs on the primary alone first, and for all servers once the
-     * replicas are in.
+     * The statements that fix the replication account on a primary whose commits wait for the locked-out replicas. A
+     * logged ALTER USER would wait for them too, and block all logins meanwhile. It therefore runs unlogged first, and
+     * again with logging once the replicas have connected.
      */
     private String alterUserSql(String clause) {
         String statement = "ALTER USER " + settings.replication().user() + " " + clause;
@@ -159,7 +162,7 @@ final class MysqlConnectivityCheck {
             }
             QueryResult grants = session.run("SHOW GRANTS").get(0);
             for (int i = 0; i < grants.size(); i++) {
-                // What a role gives doesn't show.
+                // Privileges granted through a role are not listed.
                 if (!grants.text(i, 0).contains(" ON ")
                         || REPLICATION_GRANT.matcher(grants.text(i, 0)).find()) {
                     return null;

@@ -5,9 +5,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes the delay (SOURCE_DELAY) off a MySQL replica that an operator has chosen to be the primary. If replication is changed while
- * both threads are stopped, the server deletes its relay log, and with it acknowledged writes. The seal has stopped the receiving
- * thread. So that thread runs during the change, pointed to an address where nothing listens.
+ * Removes SOURCE_DELAY from a MySQL replica that an operator has chosen to promote. If replication is reconfigured
+ * while both threads are stopped, the server deletes its relay log, including acknowledged writes. The seal has stopped
+ * the receiver thread, so it is run during the change, pointed at an address where nothing listens.
  */
 final class MysqlDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
@@ -28,9 +28,9 @@ final class MysqlDelay {
     }
 
     /**
-     * Takes the delay off a server that must apply what it has received; does nothing if there is no delay.
+     * Removes the delay from a server that must apply its relay log; does nothing if there is no delay.
      *
-     * @param status the replication state a moment ago
+     * @param status a recent replication status
      */
     static void remove(CommandRunner commands, ReplicaStatus status, long deadline) throws EngineException {
         String operation = "taking off the replica's delay";

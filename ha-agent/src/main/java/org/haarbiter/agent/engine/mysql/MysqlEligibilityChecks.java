@@ -6,9 +6,12 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
 
-/** Finds the settings that keep a MySQL server from being a primary, or its replicas from having all its data. */
+/**
+ * Finds the settings that make a MySQL server ineligible as a primary, or that would leave its replicas with incomplete
+ * data.
+ */
 final class MysqlEligibilityChecks {
-    /** The query for variables that can be changed while the server runs. */
+    /** The query for the dynamic variables. */
     private static final String DYNAMIC_VARIABLES_SQL = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
             + " ('read_only','binlog_format','replica_exec_mode','transaction_read_only',"
             + "'gtid_mode','log_bin','log_replica_updates','wsrep_on','wsrep_provider','group_replication_group_name')";
@@ -32,14 +35,14 @@ final class MysqlEligibilityChecks {
     /** The query for the state of the event scheduler, on MySQL and MariaDB. */
     static final String SCHEDULER_SQL = "SHOW GLOBAL VARIABLES LIKE 'event_scheduler'";
 
-    /** The privileges without which the agent can't open a server. */
+    /** The privileges that the agent needs to enable writes. */
     private static final List<String> PROMOTION_PRIVILEGES =
             List.of("CONNECTION_ADMIN", "SYSTEM_VARIABLES_ADMIN", "REPLICATION_SLAVE_ADMIN", "RELOAD");
 
     private MysqlEligibilityChecks() {}
 
     /**
-     * Judges what can change while the server runs.
+     * Checks the dynamic settings.
      *
      * @param user the agent's account
      * @param hasSource true if the server has a source in its group
@@ -145,7 +148,7 @@ final class MysqlEligibilityChecks {
         }
     }
 
-    /** Judges what stays fixed until the server's next start. */
+    /** Checks the settings that change only with a restart. */
     static void checkStaticSettings(CheckRunner checks, String user) throws MysqlException {
         checks.runBlocking(
                 "privileges for the agent",
@@ -187,9 +190,9 @@ final class MysqlEligibilityChecks {
     }
 
     /**
-     * Judges the start options that block a promotion, on MySQL and MariaDB.
+     * Checks the startup options that block a promotion, on MySQL and MariaDB.
      *
-     * @param skipErrorsVariable the name of the variable that lists the errors which the applier skips
+     * @param skipErrorsVariable the variable that lists the errors that the applier skips
      * @param logStatusSql the statement that shows the binary log's filters
      */
     static void checkStartOptions(CheckRunner checks, String skipErrorsVariable, String logStatusSql)
@@ -209,7 +212,7 @@ final class MysqlEligibilityChecks {
         });
     }
 
-    /** Judges the binary log's database filters, on MySQL and MariaDB. No replica gets changes that aren't in the binary log. */
+    /** Checks the binary log's database filters, on MySQL and MariaDB. Changes that are not logged reach no replica. */
     private static void checkBinlogFilters(QueryResult log, ProblemCollector found) {
         for (String name : List.of("Binlog_Do_DB", "Binlog_Ignore_DB")) {
             String databases = log.isEmpty() ? "" : log.text(0, name);
@@ -224,10 +227,11 @@ final class MysqlEligibilityChecks {
     }
 
     /**
-     * Judges the binary log's settings, on MySQL and MariaDB. Once a replica without a log is promoted, no server could follow it or
-     * acknowledge its writes. A server without a source has written all changes itself, and goes on as it was.
+     * Checks the binary log settings, on MySQL and MariaDB. If a replica without a binary log were promoted, no server
+     * could replicate from it or acknowledge its writes. A server without a source originated all its changes, and
+     * stays eligible.
      *
-     * @param updatesVariable the name of the setting by which a replica logs what it applies
+     * @param updatesVariable the variable that makes a replica log the changes that it applies
      */
     static void checkBinlog(QueryResult variables, String updatesVariable, boolean hasSource, ProblemCollector found) {
         if (variables.variable("log_bin").equals("OFF")) {
@@ -279,7 +283,7 @@ final class MysqlEligibilityChecks {
         }
     }
 
-    /** Judges innodb_force_recovery, on MySQL and MariaDB. */
+    /** Checks innodb_force_recovery, on MySQL and MariaDB. */
     private static void checkForceRecovery(QueryResult variables, ProblemCollector found) {
         long level = variables.number("innodb_force_recovery", 0);
         if (level > 0) {
@@ -292,7 +296,7 @@ final class MysqlEligibilityChecks {
         }
     }
 
-    /** Judges the setting that makes transactions read-only, which MySQL and MariaDB name differently. */
+    /** Checks the variable that makes transactions read-only, whose name differs between MySQL and MariaDB. */
     static void checkTransactionReadOnly(QueryResult variables, String name, ProblemCollector found) {
         if (variables.variable(name).equals("ON")) {
             found.add(

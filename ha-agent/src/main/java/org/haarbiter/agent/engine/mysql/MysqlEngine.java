@@ -30,8 +30,8 @@ public final class MysqlEngine extends SqlEngine {
     private static final long WAIT_STEP_MILLIS = 200;
 
     /**
-     * The shortest acknowledgement timeout that counts as unlimited. A shorter one lets a commit through unacknowledged while an
-     * operator still examines the outage.
+     * The shortest ack timeout that counts as unlimited. A shorter one lets commits succeed unacknowledged while an
+     * operator is still investigating the outage.
      */
     private static final long UNLIMITED_TIMEOUT_MILLIS = 3_600_000;
 
@@ -39,8 +39,8 @@ public final class MysqlEngine extends SqlEngine {
     private static final String NO_OP = "DO 0";
 
     /**
-     * The clause for the group's own channel. A member may also have an operator's channels: without this clause a statement means all
-     * channels, or is refused.
+     * The clause for the group's channel. A member may also have unmanaged channels; without this clause a statement
+     * applies to all channels, or is rejected.
      */
     private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
 
@@ -51,8 +51,8 @@ public final class MysqlEngine extends SqlEngine {
     private static final String RESET_REPLICA = "RESET REPLICA ALL" + DEFAULT_CHANNEL;
 
     /**
-     * The options for reconnecting to a source. By default a server retries after a minute, and gives up after ten tries: the first
-     * write would wait that long.
+     * The options for reconnecting to a source. By default a replica retries once a minute and stops after ten
+     * attempts, and the first write would wait that long.
      */
     private static final String RETRY_OPTIONS =
             "SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=100000, SOURCE_HEARTBEAT_PERIOD=0.2";
@@ -73,12 +73,12 @@ public final class MysqlEngine extends SqlEngine {
     private static final int STOP_APPLIER_FIRST = 3081;
     private static final int STOP_REPLICA_FIRST = 3021;
 
-    /** True if, at each start, the server asks its source anew for the changes that it hasn't applied. */
+    /** True if the server discards its relay log at startup and fetches unapplied transactions again. */
     private volatile boolean relayLogRecovery;
 
     private volatile SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
-    /** Starts watching; the server may come later. */
+    /** Starts monitoring. The server need not be running yet. */
     public MysqlEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MYSQL, new MysqlChannels());
     }
@@ -196,7 +196,7 @@ public final class MysqlEngine extends SqlEngine {
         return relayLogRecovery;
     }
 
-    /** Checks the semi-synchronous plugins again: somebody may load one while the server runs. */
+    /** Rechecks the semi-sync plugins, because an operator may load one at run time. */
     @Override
     public void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
@@ -205,9 +205,10 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * Logs in with the replication account, so that the server caches its password's digest. The cache is emptied by a start and by any
-     * change of an account, which may come by replication at any time. Without the digest a login costs 10,000 hash rounds, here 28 ms
-     * instead of 2. A replica of a just promoted server is the first to use that account, and the first write waits for it.
+     * Logs in with the replication account, so that the server caches its password hash. The cache is cleared by a
+     * restart and by any account change, which can arrive through replication at any time. An uncached login costs
+     * 10,000 hash rounds (measured: 28 ms instead of 2 ms). After a promotion, the first write waits for a replica to
+     * log in with that account.
      */
     @Override
     public void warmLoginCache(long deadlineNanos) {
@@ -249,10 +250,9 @@ public final class MysqlEngine extends SqlEngine {
             return;
         }
         long start = System.nanoTime();
-        // In this order: cutting the clients also cuts the replicas that acknowledge, and then waiting commits hold it
-        // up.
-        // A clone refuses a read-only server, at its end too, and a server that is cloned has no clients' data to
-        // write.
+        // Set read-only first: offline mode also disconnects the semi-sync replicas, after which waiting commits block
+        // it. Skip it during a rebuild: a clone fails on a read-only server, even in its last stage, and the recipient
+        // has no client data to write.
         boolean readOnly = rebuilds.isRebuilding()
                 || fences.attempt("refusing writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
         ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
@@ -285,7 +285,7 @@ public final class MysqlEngine extends SqlEngine {
         ServerProcess server = local.process();
         Observation observation;
         try {
-            // Read-only: a commit that waits for acknowledgements isn't part of the position, and may become so.
+            // Also set read-only: a commit that waits for an ack is not in the position yet, but could enter it later.
             observation = observer.toObservation(
                     server, stopReceiver(STOP_RECEIVER + ";" + READ_ONLY + ";" + observer.fullProbeSql(), deadline), 2);
         } catch (MysqlException e) {
@@ -306,8 +306,9 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * Runs the statements that stop the input, and cuts readers if that is held up. A reader's table lock holds up the applier, and with
-     * it the stop; no member could be promoted meanwhile. Readers may come back once this server follows a source again.
+     * Runs the statements that stop the receiver, and disconnects readers if they block. A reader's table lock blocks
+     * the applier and therefore the stop, and no member could be promoted meanwhile. Readers can reconnect once this
+     * server replicates from a source again.
      */
     private List<QueryResult> stopReceiver(String sql, long deadline) throws EngineException, MysqlException {
         long startNanos = System.nanoTime();
@@ -331,7 +332,7 @@ public final class MysqlEngine extends SqlEngine {
                 local.process(),
                 "SET GLOBAL offline_mode=1",
                 System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
-        // The offline mode spares administrative accounts, such as a backup's.
+        // Offline mode exempts administrative accounts, such as a backup's.
         return evictor.tryRunEvictingReaders(query, deadline);
     }
 
@@ -380,10 +381,11 @@ public final class MysqlEngine extends SqlEngine {
             commands.runExpectingStall("requiring no acknowledgement", DISABLE_SEMI_SYNC, deadline);
         }
         fences.requireLease(request, leaseValid, deadline);
-        // Acknowledgements after catching up: its own applier would wait for some that never come. Before opening: no
-        // commit may go through without. One statement sets its variables in their order, and none after one that
-        // fails. A drained source has nothing more to send: clients needn't wait until the input is cut, 5 to 25 ms. It
-        // goes with the opening, so that the agent's death leaves nobody open who acknowledges to another.
+        // Require acks after catching up, or the applier would wait forever for them, and before enabling writes, so
+        // that no commit succeeds without them. A SET assigns its variables in order and stops at the first failure. A
+        // drained source has nothing more to send, so clients need not wait the 5 to 25 ms for the receiver to stop.
+        // The stop is in the same request, so that an agent crash cannot leave a writable server that still sends acks
+        // to another.
         commands.run(
                 "opening writes",
                 (request.requiredAcks() > 0 ? requiredAcksSql(request.requiredAcks()) + ", " : "SET ")
@@ -393,8 +395,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * True if commits still wait on a primary that was fenced. A new binary log would wait for them, and they wait for replicas that
-     * can't attach until this server admits clients again.
+     * True if commits still wait for acks on a fenced primary. Rotating the binary log would wait for them, and they
+     * wait for replicas that cannot connect until offline mode is off.
      */
     private boolean hasWaitingCommits(@Nullable ReplicaStatus status, long deadline) throws EngineException {
         return (status == null || status.source() == null)
@@ -405,8 +407,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * Starts a binary log and waits for the position, in one request. On a busy machine each separate request would cost another turn of
-     * the server's and the agent's threads.
+     * Rotates the binary log and waits for the position in one request. On a busy host each extra request adds
+     * scheduling delay for the server's and the agent's threads.
      */
     private void startLogAndAwaitApplied(String startLogSql, String target, long deadline) throws EngineException {
         if (target.isEmpty()) {
@@ -442,7 +444,7 @@ public final class MysqlEngine extends SqlEngine {
                         + ApplierErrorTracker.summarize(status.applierError()));
             }
             if (!polled && status.semiSync().sourceEnabled()) {
-                // Its applier's commits wait for acknowledgements of a replica that already has them: for ever.
+                // Otherwise the applier's commits wait forever for acks from a replica that already has them.
                 commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
             }
             if (!polled && status.source() != null) {
@@ -502,9 +504,9 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * Stops both threads. A source that died while it was sending a transaction leaves the applier with the first half of
-     * it: the applier then keeps the rows locked and waits 60 s for the rest before it stops. Killing its workers rolls
-     * the half back at once. Only for a server that has applied everything it needs.
+     * Stops both replication threads. If the source failed while sending a transaction, the applier keeps its rows
+     * locked and waits 60 s for the rest before it stops. Killing the workers rolls the partial transaction back
+     * immediately. Only for a server that has applied everything it needs.
      */
     private void stopReplication(String operation, long deadline) throws EngineException {
         try {
@@ -570,7 +572,7 @@ public final class MysqlEngine extends SqlEngine {
                 : "";
         boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
         if (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING && !(configured && semiSyncSql.isEmpty())) {
-            // A request of its own: in a longer one, the reset could hit the connection to the new source.
+            // A separate request: in a combined one, the reset could hit the connection to the new source.
             try {
                 stopReceiver(STOP_RECEIVER, deadline);
             } catch (MysqlException e) {
@@ -591,12 +593,13 @@ public final class MysqlEngine extends SqlEngine {
             scheduleChannelRestart();
         }
         if (status.semiSync().sourceEnabled()) {
-            // Last: it takes a second. Nobody waits any more for whom it would be a false yes: read-only is on.
+            // Last, because it takes a second. The server is read-only, so no waiting commit is falsely reported as
+            // acknowledged.
             commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
         }
     }
 
-    /** True if the channel retries its source every second. A channel that an operator set up mostly doesn't. */
+    /** True if the channel retries its source every second. A manually configured channel usually does not. */
     private boolean retriesEverySecond(String operation, long deadline) throws EngineException {
         QueryResult channel =
                 commands.run(operation, RETRY_SETTINGS_SQL, deadline).get(0);
@@ -605,7 +608,7 @@ public final class MysqlEngine extends SqlEngine {
                 && channel.number(0, "CONNECTION_RETRY_COUNT", 0) >= MIN_RETRIES;
     }
 
-    // Surplus and rebuilding.
+    // Errant transactions and rebuilds.
 
     @Override
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
@@ -666,7 +669,7 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    /** Makes the server refuse writes, then probes its replication. */
+    /** Makes the server read-only, then probes its replication status. */
     private ReplicaStatus setReadOnly(String operation, long deadline) throws EngineException {
         try {
             return observer.updateReplication(commands.tryRun(READ_ONLY + ";" + observer.fullProbeSql(), deadline), 1);
@@ -677,8 +680,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     /**
-     * Kills a server that unacknowledged commits keep from becoming read-only. Its clients must be cut already: otherwise the cause may
-     * be a client's long statement.
+     * Kills a server that cannot become read-only because of unacknowledged commits. It does so only in offline mode;
+     * otherwise the cause may be a client's long-running statement.
      */
     private void killIfCommitsStuck(MysqlException e) throws EngineException {
         ServerProcess server = local.process();
@@ -703,7 +706,7 @@ public final class MysqlEngine extends SqlEngine {
 
     private void repoint(HostPort source, ReplicaStatus status, String semiSyncSql, String operation, long deadline)
             throws EngineException {
-        // The account, too: with that of the settings the agents have tried beforehand whether they can log in there.
+        // Set the account too: the agents' connectivity checks have tested the login with the configured one.
         String changeSourceSql =
                 "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host()) + ", SOURCE_PORT="
                         + source.port() + ", SOURCE_USER="
@@ -711,7 +714,7 @@ public final class MysqlEngine extends SqlEngine {
                         + SqlLiterals.quote(settings().replication().password()) + ", " + RETRY_OPTIONS
                         + settings().replicationTls().sourceOptions("SOURCE");
         if (status.source() != null) {
-            // While the applier runs, the relay log with what isn't applied yet survives the change.
+            // While the applier runs, the unapplied relay log survives the change.
             String startApplierSql = status.applierRunning() ? "" : START_APPLIER + ";";
             try {
                 evictor.tryRunEvictingReaders(

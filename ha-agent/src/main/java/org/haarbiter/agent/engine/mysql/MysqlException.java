@@ -4,16 +4,17 @@ import java.util.Set;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * The failure of a statement. The message may be shown to anybody: it never contains the statement, which may hold a password. The
- * caller says what the step was. A server's text may come from another host, so it can't add lines of its own.
+ * The failure of a statement. The message is safe to display: it never contains the statement, which may hold a
+ * password. The caller adds the name of the step. Server text may come from another host, so it is sanitized and cannot
+ * inject lines.
  */
 final class MysqlException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** The code of a server that doesn't take an account's password, or doesn't know the account. */
+    /** The error code for a wrong password or an unknown account. */
     static final int ACCESS_DENIED = 1045;
 
-    /** The error codes for a refused account: access denied, an expired password, or a locked account. */
+    /** The error codes for a rejected account: access denied, an expired password, or a locked account. */
     static final Set<Integer> ACCOUNT_ERRORS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
 
     static final int LOCK_WAIT_TIMEOUT = 1205;
@@ -22,13 +23,13 @@ final class MysqlException extends Exception {
     private static final int TOO_MANY_CONNECTIONS = 1040;
     private static final int TOO_MANY_USER_CONNECTIONS = 1203;
 
-    /** The three kinds of failure, each of which means something else about the server. */
+    /** The kinds of failure, each of which implies a different server state. */
     enum Kind {
-        /** The server answered with an error. */
+        /** The server returned an error. */
         REJECTED,
-        /** No answer yet; the statement is still outstanding and its answer can be awaited again. */
+        /** No response yet. The statement is still pending, and its response can be awaited again. */
         TIMEOUT,
-        /** The connection has ended. */
+        /** The connection was closed. */
         CONNECTION_LOST
     }
 
@@ -45,7 +46,7 @@ final class MysqlException extends Exception {
         return new MysqlException(Kind.REJECTED, code, "error " + code + ": " + message);
     }
 
-    /** A problem for a server that answers, but hasn't proved to be the right one. */
+    /** The exception for a server that responds but has failed verification. */
     static MysqlException untrusted(String reason) {
         return new MysqlException(Kind.REJECTED, 0, reason);
     }
@@ -66,7 +67,7 @@ final class MysqlException extends Exception {
         return kind;
     }
 
-    /** The server's error number; 0 where it said none. */
+    /** The server's error code; 0 if there is none. */
     int code() {
         return code;
     }

@@ -12,19 +12,19 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for reaching the server, and its time limits.
+ * The connection settings and timeouts for the server.
  *
  * @param socket the server's Unix socket
- * @param address where clients and replicas reach the server
- * @param dataDirectory the server's data directory; the agent writes a small file there each second, to see that the disk answers
+ * @param address the server's address for clients and replicas
+ * @param dataDirectory the server's data directory; the agent writes a small file there each second to check the disk
  * @param agent the agent's account on the server
- * @param credentialsFile the file that holds user and password, for messages only
- * @param replication the account that replicas log in with at their source
+ * @param credentialsFile the file with the user name and password, for messages only
+ * @param replication the account with which replicas log in to their source
  * @param replicationTls how replicas connect to their source
- * @param timeouts how long the agent is patient with the server
+ * @param timeouts the timeouts for the server
  * @param rebuild how the server's data can be replaced
- * @param manageEvents true if the operator wants the agent to enable replicated events on a new primary, and on MariaDB to run the
- *     primary's event scheduler
+ * @param manageEvents true if the agent enables replicated events on a new primary and, on MariaDB, runs the primary's
+ *     event scheduler
  */
 public record MysqlSettings(
         Path socket,
@@ -38,7 +38,7 @@ public record MysqlSettings(
         RebuildSettings rebuild,
         boolean manageEvents) {
 
-    /** The settings as those of a MySQL server, 8.4 or newer. */
+    /** The settings for a MySQL server, 8.4 or newer. */
     public record Mysql(MysqlSettings settings) implements EngineSettings {
         @Override
         public Engine open() {
@@ -46,7 +46,7 @@ public record MysqlSettings(
         }
     }
 
-    /** The settings as those of a MariaDB server, 10.11 or newer. */
+    /** The settings for a MariaDB server, 10.11 or newer. */
     public record Mariadb(MysqlSettings settings) implements EngineSettings {
         @Override
         public Engine open() {
@@ -54,7 +54,7 @@ public record MysqlSettings(
         }
     }
 
-    /** Reads the section {@code server}, and notes each mistake there. */
+    /** Reads the {@code server} section, and records each error in it. */
     public static MysqlSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
         Credentials agent = Credentials.read(section, "credentials-file", agentFile);
@@ -95,7 +95,7 @@ public record MysqlSettings(
                 "replication-tls",
                 section.has("replication-ca-file") ? ReplicationTls.Mode.VERIFIED : ReplicationTls.Mode.SERVER_DEFAULT);
         boolean verified = mode == ReplicationTls.Mode.VERIFIED;
-        // The server reads it, which may see another root directory than the agent: no path of this file's.
+        // Not resolved against the settings file: the server reads this path, and may have a different root directory.
         String file = section.string("replication-ca-file", "");
         boolean consistent = verified != file.isEmpty();
         section.check(

@@ -3,13 +3,13 @@ package org.haarbiter.agent.engine.mysql;
 import java.io.IOException;
 import org.haarbiter.agent.process.UnixSocket;
 
-/** The bytes between the agent and the local server. Deadlines are by {@link System#nanoTime}. */
+/** The byte stream between the agent and the local server. Deadlines are {@link System#nanoTime} values. */
 interface MysqlTransport extends AutoCloseable {
     /**
-     * Reads the bytes that are available.
+     * Reads the available bytes.
      *
-     * @return number of bytes, at least 1; 0 when the deadline passed before any came
-     * @throws java.io.EOFException at the end
+     * @return the number of bytes read; 0 if the deadline passed before any arrived
+     * @throws java.io.EOFException at the end of the stream
      */
     int read(byte[] buffer, int offset, int length, long deadlineNanos) throws IOException;
 
@@ -19,13 +19,13 @@ interface MysqlTransport extends AutoCloseable {
     /** The pid of the process at the other end. */
     int peerPid() throws IOException;
 
-    /** Makes a wait in another thread end at once. */
+    /** Unblocks any thread that is waiting on this transport. */
     void shutdown();
 
     @Override
     void close();
 
-    /** A connection to the server beside the agent. */
+    /** A Unix socket connection to the local server. */
     record Local(UnixSocket socket) implements MysqlTransport {
         @Override
         public int read(byte[] buffer, int offset, int length, long deadlineNanos) throws IOException {

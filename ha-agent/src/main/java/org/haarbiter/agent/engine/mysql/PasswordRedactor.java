@@ -11,10 +11,10 @@ final class PasswordRedactor {
             "(?:PASSWORD\\s*=|IDENTIFIED\\s+BY)\\s*'((?:[^'\\\\]|''|\\\\.)*)'",
             Pattern.CASE_INSENSITIVE | Pattern.DOTALL);
 
-    /** The errors in which the server quotes the statement from where it couldn't parse it. */
+    /** The syntax errors, whose messages quote part of the statement. */
     private static final List<Integer> SYNTAX_ERRORS = List.of(1064, 1149);
 
-    /** The shortest beginning of a password that is hidden, too: servers shorten long values. */
+    /** The shortest password prefix that is also redacted, because servers truncate long values. */
     private static final int MIN_PREFIX_LENGTH = 12;
 
     private static final String MASK = "***";

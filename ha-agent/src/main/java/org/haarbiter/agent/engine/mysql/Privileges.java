@@ -7,13 +7,13 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
-/** The rights that the agent's account has, and those that it needs. */
+/** Compares the privileges of the agent's account with those that it needs. */
 final class Privileges {
     private final TreeSet<String> granted = new TreeSet<>();
 
     /**
-     * The account's name. Empty if the account has a role: a role's rights aren't listed with the account's own, so nothing can be
-     * judged.
+     * The account name. Empty if the account has a role, whose privileges are not listed with the account's and so
+     * cannot be checked.
      */
     private String account = "";
 
@@ -30,7 +30,7 @@ final class Privileges {
         }
     }
 
-    /** Reports the rights that the account lacks. They are an obstacle if a promotion needs one of them. */
+    /** Reports missing privileges. They are a promotion blocker if a promotion needs one of them. */
     void check(List<String> promotionPrivileges, List<String> allPrivileges, ProblemCollector found) {
         String grant = grantSql(allPrivileges);
         if (!grant.isEmpty()) {
@@ -41,7 +41,7 @@ final class Privileges {
         }
     }
 
-    /** The statement that grants the account the needed rights that it lacks; empty if it has them all. */
+    /** The statement that grants the missing required privileges; empty if none is missing. */
     String grantSql(List<String> required) {
         List<String> missing = new ArrayList<>(required);
         missing.removeAll(granted);

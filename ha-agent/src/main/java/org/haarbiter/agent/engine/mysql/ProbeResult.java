@@ -3,9 +3,9 @@ package org.haarbiter.agent.engine.mysql;
 import org.haarbiter.common.model.position.Position;
 
 /**
- * The answer to the statement that every tick asks: cheap, and without any lock that a stuck server may hold.
+ * The result of the query that every probe runs. The query is cheap and takes no lock that a stuck server may hold.
  *
- * @param applied the transactions that have been executed here
- * @param purged the applied transactions that aren't in the binary logs any more
+ * @param applied the transactions executed on this server
+ * @param purged the applied transactions that are no longer in the binary logs
  */
 record ProbeResult(String serverId, String version, boolean writable, Position applied, String purged) {}

@@ -15,7 +15,7 @@ final class ProblemCollector {
     static final String REBUILD_REMEDY =
             "take the member out of service with 'hactl fence', and run 'hactl rebuild' with --no-wait.";
 
-    /** Longer values are cut: a message is one line. */
+    /** Longer values are truncated, so that a message fits on one line. */
     private static final int MAX_VALUE_LENGTH = 30;
 
     private final List<Problem> blockers = new ArrayList<>();
@@ -23,19 +23,19 @@ final class ProblemCollector {
     private boolean lastResort;
     private boolean rejectsReads;
 
-    /** Adds a fault that keeps the server from doing a primary's work. */
+    /** Adds a problem that blocks promotion. */
     void addBlocker(Problem problem) {
         blockers.add(problem);
     }
 
-    /** Adds a fault with which the server can still be a primary. */
+    /** Adds a problem that does not block promotion. */
     void addProblem(Problem problem) {
         problems.add(problem);
     }
 
     /**
-     * Notes that the server applies changes late on purpose. Its agent can remove the delay, and does so if no other member could become
-     * the primary without a loss.
+     * Records a delayed replica. Its agent can remove the delay, and does so if no other member can be promoted without
+     * data loss.
      */
     void addReplicationDelay(long seconds, String statements) {
         addLastResort(Problem.warning(
@@ -44,7 +44,7 @@ final class ProblemCollector {
                 "To remove the delay, run: " + statements));
     }
 
-    /** Marks the server as the last choice: any other member with as much data is the better primary. */
+    /** Marks the server as the last resort: any other member that is equally advanced is promoted first. */
     void addLastResort(Problem cause) {
         lastResort = true;
         problems.add(new Problem(
@@ -56,7 +56,7 @@ final class ProblemCollector {
                 cause.command()));
     }
 
-    /** Adds a fault because of which no reader should be sent to the server. */
+    /** Adds a problem that excludes the server from read traffic. */
     void addReadBlocker(Problem problem) {
         rejectsReads = true;
         problems.add(problem);
@@ -70,7 +70,7 @@ final class ProblemCollector {
         return lastResort;
     }
 
-    /** Adds the fault as an obstacle if the flag is set, otherwise as a problem. */
+    /** Adds the problem, as a promotion blocker if the flag is set. */
     void add(boolean isBlocker, Problem problem) {
         (isBlocker ? blockers : problems).add(problem);
     }

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A result as text. Column names are compared without regard to case. */
+/** A result set with text values. Column names are case-insensitive. */
 final class QueryResult {
     private static final Pattern NUMBER = Pattern.compile("-?\\d{1,18}");
     private final List<String> columns = new ArrayList<>();
@@ -28,19 +28,19 @@ final class QueryResult {
         return rows.isEmpty();
     }
 
-    /** The value; empty where it is NULL or there is no such column. */
+    /** The value; empty if it is NULL or there is no such column. */
     String text(int row, String column) {
         int index = columns.indexOf(column.toLowerCase(Locale.ROOT));
         return index < 0 ? "" : text(row, index);
     }
 
-    /** The value; empty where it is NULL. */
+    /** The value; empty if it is NULL. */
     String text(int row, int column) {
         String value = rows.get(row).get(column);
         return value == null ? "" : value;
     }
 
-    /** The value beside the name in a result of two columns, such as SHOW STATUS gives; empty where it isn't there. */
+    /** The value for a name in a two-column result, such as that of SHOW STATUS; empty if the name is absent. */
     String variable(String name) {
         for (int i = 0; i < rows.size(); i++) {
             if (text(i, 0).equalsIgnoreCase(name)) {
@@ -50,7 +50,7 @@ final class QueryResult {
         return "";
     }
 
-    /** As {@link #variable}, as a number; {@code defaultValue} where there is none. */
+    /** As {@link #variable}, parsed as a number; {@code defaultValue} if there is none. */
     long number(String name, long defaultValue) {
         return parse(variable(name), defaultValue);
     }

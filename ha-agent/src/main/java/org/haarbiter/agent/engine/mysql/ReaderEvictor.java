@@ -22,8 +22,8 @@ final class ReaderEvictor {
     }
 
     /**
-     * Cuts clients' sessions on a server that makes no progress with what it must apply before it opens or follows another source. This
-     * avoids offline_mode, which also cuts the server's new replicas and spares a backup's account.
+     * Kills client sessions on a server whose applier stalls before a promotion or a repoint. It avoids offline_mode,
+     * which also disconnects the server's new replicas and exempts a backup's account.
      */
     void disconnectReaders(long deadline) throws EngineException {
         // Not on the command session, which may be waiting for one of these clients.

@@ -32,7 +32,7 @@ final class RebuildCoordinator {
     private final RebuildMarker marker;
     private final ExternalTools tools;
 
-    /** A rebuild is under way in this process. */
+    /** True while this process runs a rebuild. */
     private final AtomicBoolean rebuilding = new AtomicBoolean();
 
     /** An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker last. */
@@ -103,8 +103,8 @@ final class RebuildCoordinator {
     }
 
     /**
-     * Throws if the server's data is incomplete, but accepts a server whose log was reset. For commands that such a server can bear:
-     * commits that wait there would hold up its rebuild.
+     * Throws if the server's data is incomplete, but accepts a server whose binary log was reset. For commands that are
+     * safe on such a server, where waiting commits would otherwise block the rebuild.
      */
     void requireDataAllowingLogReset(String operation) throws EngineException {
         if (isRebuilding() || !marker.isLogReset()) {
@@ -112,7 +112,7 @@ final class RebuildCoordinator {
         }
     }
 
-    /** A rebuild is under way in this process. */
+    /** True while this process runs a rebuild. */
     boolean isRebuilding() {
         return rebuilding.get();
     }
@@ -127,7 +127,7 @@ final class RebuildCoordinator {
     }
 
     /**
-     * Detects that the log of a server that takes writes was reset. The server then gives used numbers to other transactions, which
+     * Detects a binary log reset on a writable server. The server then reuses GTIDs for new transactions, which
      * replicas skip.
      */
     void detectLogReset(@Nullable Observation before, Observation after) {
@@ -154,7 +154,7 @@ final class RebuildCoordinator {
         }
     }
 
-    /** Saves everything that the server has logged since its log was reset; null if that is nothing. */
+    /** Exports everything that the server has logged since its binary log was reset; null if there is nothing. */
     @Nullable
     ErrantTransactions exportResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
             throws EngineException {

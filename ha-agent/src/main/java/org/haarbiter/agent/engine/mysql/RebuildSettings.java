@@ -5,14 +5,14 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for saving a former primary's surplus and for replacing a server's data.
+ * The settings for exporting a former primary's errant transactions and for replacing a server's data.
  *
- * @param stateDirectory the agent's own directory, where it notes that a rebuild is under way
- * @param toolsDirectory where the server's programs are looked for before PATH; null for PATH alone
+ * @param stateDirectory the agent's state directory, which holds the marker of a running rebuild
+ * @param toolsDirectory searched for the server's programs before PATH; null for PATH alone
  * @param stopCommand a shell command that stops the server and keeps it stopped; null if there is none
  * @param startCommand a shell command that starts the server; null if there is none
- * @param backupPort the port at which the agents of MariaDB servers hand out copies, each at its server's host; 0 for none
- * @param tls the TLS settings for these copies; null for plain connections
+ * @param backupPort the port on which each MariaDB agent serves backups, on its server's host; 0 for none
+ * @param tls the TLS settings for backups; null for plaintext connections
  */
 public record RebuildSettings(
         Path stateDirectory,

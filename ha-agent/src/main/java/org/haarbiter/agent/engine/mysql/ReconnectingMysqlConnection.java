@@ -8,13 +8,13 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A session that is kept open for one purpose, and opened anew when it was lost or the server was restarted. Any thread may use it,
- * one at a time, each within its own deadline.
+ * A dedicated long-lived session that reconnects after a lost connection or a server restart. Thread-safe: callers are
+ * serialized, each within its own deadline.
  */
 final class ReconnectingMysqlConnection implements AutoCloseable {
     /**
-     * The statement that sets up each session. The agent must never wait for a lock as long as the server's default, a year. And a
-     * session that is kept for an emergency must not be closed for being idle.
+     * Initializes each session. The agent must not wait for a lock for the server's default of a year, and a session
+     * that is reserved for fencing must not be closed for being idle.
      */
     static final String INIT_SQL = "SET SESSION lock_wait_timeout=1, SESSION wait_timeout=31536000";
 
@@ -34,7 +34,7 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
         this.settings = settings;
     }
 
-    /** Runs the statements, as soon as what was outstanding before them has ended. */
+    /** Runs the statements once any pending response has arrived. */
     List<QueryResult> run(ServerProcess server, String sql, long deadlineNanos) throws MysqlException {
         return withSession(server, deadlineNanos, s -> s.run(sql, deadlineNanos));
     }
@@ -75,7 +75,7 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
         }
     }
 
-    /** Opens the session if it isn't open, and checks that it answers. Does nothing while the session is in use. */
+    /** Opens the session if necessary, and pings the server. Does nothing while the session is in use. */
     void keepAlive(ServerProcess server, long deadlineNanos) throws MysqlException {
         if (lock.tryLock()) {
             try {
@@ -91,13 +91,13 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
         return lock.isLocked();
     }
 
-    /** The server still owes the answer to what was sent last. */
+    /** True if the response to the last request is pending. */
     boolean isPending() {
         MysqlConnection current = session;
         return current != null && current.isPending();
     }
 
-    /** Waits until nothing is outstanding. */
+    /** Waits until no response is pending. */
     void drainPending(ServerProcess server, long deadlineNanos) throws MysqlException {
         withSession(server, deadlineNanos, s -> {
             s.drainPending(deadlineNanos);
@@ -105,7 +105,7 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
         });
     }
 
-    /** The number of the newest session on the server; 0 before the first. */
+    /** The server's ID of the newest session; 0 before the first. */
     long connectionId() {
         return connectionId;
     }
@@ -133,7 +133,8 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
             }
             newSession.login(deadlineNanos);
             newSession.run(INIT_SQL, deadlineNanos);
-            // The socket outlives the process, so only a process that still runs can have been the one that answered.
+            // The socket outlives the process, so the response is known to be from this process only if it is still
+            // running.
             if (server.isIndirect() && server.pollExit() != null) {
                 throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
             }

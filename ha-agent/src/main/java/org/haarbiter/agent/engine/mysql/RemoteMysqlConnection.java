@@ -24,12 +24,13 @@ import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A TCP connection to a MySQL or MariaDB server through Connector/J, made as a replica would make it. One deadline covers the whole
- * connection, which is unusable after a timeout. For one thread.
+ * A TCP connection to a MySQL or MariaDB server through Connector/J, made as a replica would make it. One deadline
+ * covers the whole connection, which is unusable after a timeout. Confined to one thread.
  *
- * <p>This class uses the driver's protocol layer, because JDBC offers neither the anonymous login of {@link SourceLoginProtocol} nor
- * a binary log dump. The first connection loads the driver: about 540 classes, 8 MB of resident memory and 210 ms of CPU time
- * (Connector/J 26.10, the agent's JVM flags, no CDS archive of the application). A later connectivity check takes 4 ms.
+ * <p>This class uses the driver's protocol layer, because JDBC offers neither the anonymous login of
+ * {@link SourceLoginProtocol} nor a binary log dump. The first connection loads the driver: about 540 classes, 8 MB of
+ * resident memory and 210 ms of CPU time (Connector/J 26.10, the agent's JVM flags, no CDS archive of the application).
+ * A later connectivity check takes 4 ms.
  */
 final class RemoteMysqlConnection implements AutoCloseable {
     /** The offset of the first event in a binary log. */
@@ -47,10 +48,10 @@ final class RemoteMysqlConnection implements AutoCloseable {
     }
 
     /**
-     * Connects; {@link #login} comes next.
+     * Connects; call {@link #login} next.
      *
      * @param verifier used for this connection only
-     * @param deadlineNanos by {@link System#nanoTime}
+     * @param deadlineNanos a {@link System#nanoTime} value
      */
     static RemoteMysqlConnection connect(HostPort server, SourceTlsVerifier verifier, long deadlineNanos)
             throws IOException {

@@ -51,7 +51,7 @@ final class ReplicaConnectionReader {
                 + " WHERE v.THREAD_ID=t.THREAD_ID AND v.VARIABLE_NAME IN (" + names + "))";
     }
 
-    /** The newest result; unknown if the connections could not be read since their number changed. Any thread. */
+    /** The latest result; unknown if the connections could not be read since their number changed. Thread-safe. */
     ReplicaConnections last() {
         return last;
     }

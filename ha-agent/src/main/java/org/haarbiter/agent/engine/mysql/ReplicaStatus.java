@@ -5,17 +5,17 @@ import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The server's replication state, as the server reports it. Unlike {@link ProbeResult}, reading it takes locks: it may be missing while
- * the server still answers.
+ * The replication state that the server reports. Unlike {@link ProbeResult}, reading it takes locks, so it may be
+ * unavailable while the server still responds.
  *
- * @param source the source that the server is configured to follow; null for none
- * @param receiver the state of the receiving thread: running, trying, or stopped
- * @param receiverErrno the error that stopped or delays the receiving thread; 0 for none
- * @param applierRunning true if the applier thread runs
+ * @param source the configured source; null for none
+ * @param receiver the state of the receiver thread
+ * @param receiverErrno the error that stopped or delays the receiver thread; 0 for none
+ * @param applierRunning true if the applier thread is running
  * @param applierErrno the error that stopped the applier; 0 for none
- * @param received everything held, received or applied
- * @param activityMarker a value that changes whenever something was heard from the source
- * @param semiSync the acknowledgements that the server gives and waits for
+ * @param received all received or applied transactions
+ * @param activityMarker a value that changes whenever an event or heartbeat arrives from the source
+ * @param semiSync the semi-sync state
  * @param connections the server's client connections
  */
 record ReplicaStatus(
@@ -31,15 +31,15 @@ record ReplicaStatus(
         SemiSyncState semiSync,
         Connections connections) {
     /**
-     * The acknowledgements that the server gives and waits for.
+     * The server's semi-sync state, as a replica and as a source.
      *
-     * @param replicaEnabled true if this server acknowledges what it receives, once its input runs
-     * @param sourceEnabled true if commits here wait for acknowledgements, or would
-     * @param syncReplicas replicas that acknowledge now; -1 if the plugin is missing
-     * @param requiredAcks how many acknowledgements a commit waits for without limit; also 0 if {@link SemiSyncDriftDetector} says that
-     *     some commits may not have waited
-     * @param waitingCommits commits that wait for an acknowledgement now
-     * @param ackedCommits commits that have been acknowledged since the start
+     * @param replicaEnabled true if this server sends acks while its receiver runs
+     * @param sourceEnabled true if semi-sync is enabled for this server's commits
+     * @param syncReplicas the connected semi-sync replicas; -1 if the plugin is missing
+     * @param requiredAcks how many acks a commit waits for without a timeout; also 0 if {@link SemiSyncDriftDetector}
+     *     reports that some commits may not have waited
+     * @param waitingCommits the commits that currently wait for an ack
+     * @param ackedCommits the commits acknowledged since the server started
      */
     record SemiSyncState(
             boolean replicaEnabled,
@@ -52,20 +52,20 @@ record ReplicaStatus(
     /**
      * The server's client connections.
      *
-     * @param open clients connected now
-     * @param limit the most connections allowed
-     * @param rejected connections that have been turned away since the start
+     * @param open the current connections
+     * @param limit the maximum number of connections
+     * @param rejected the connections rejected since the server started
      */
     record Connections(long open, long limit, long rejected) {}
 
-    /** The state of the receiving thread. */
+    /** The state of the receiver thread. */
     enum ReceiverState {
         STOPPED,
         CONNECTING,
         RUNNING
     }
 
-    /** A copy in which the input isn't known to work. */
+    /** A copy with the receiver in the state {@code CONNECTING}. */
     ReplicaStatus asConnecting() {
         return new ReplicaStatus(
                 source,

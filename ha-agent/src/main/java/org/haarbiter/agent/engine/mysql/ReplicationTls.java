@@ -3,27 +3,27 @@ package org.haarbiter.agent.engine.mysql;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The encryption of a replica's connection to its source. A connection that an operator has set up keeps its setting when it is only
- * pointed to another source, except with {@link Mode#VERIFIED}.
+ * The TLS settings of a replica's connection to its source. A manually configured channel keeps its own settings when
+ * it is repointed, except with {@link Mode#VERIFIED}.
  *
- * @param mode the kind of encryption
- * @param caFile a file that the server can read, with the authorities that may sign a source's certificate; null except with
+ * @param mode the TLS mode
+ * @param caFile a file, readable by the server, with the CAs that may sign a source's certificate; null except with
  *     {@link Mode#VERIFIED}
  */
 public record ReplicationTls(Mode mode, @Nullable String caFile) {
 
-    /** The kinds of encryption. */
+    /** The TLS modes. */
     public enum Mode {
         /**
-         * The server's own default. MySQL 9 demands encryption and checks nothing; at each connect it reads the system's whole bundle of
-         * authorities, here 15 ms of processor time. MariaDB doesn't encrypt.
+         * The server's default. MySQL 9 requires encryption but verifies nothing, and reads the system's entire CA
+         * bundle on each connect (measured: 15 ms of CPU time). MariaDB does not encrypt.
          */
         SERVER_DEFAULT,
         /** No encryption. */
         DISABLED,
         /**
-         * Encrypted; the source's certificate must be signed by the authority in the file, and name the host of the source's {@code address}.
-         * Else whoever answers there gets the replication account's password.
+         * Encrypted. The source's certificate must be signed by a CA in the file and match the host of the source's
+         * {@code address}. Without this, any server at that address obtains the replication password.
          */
         VERIFIED
     }
@@ -31,7 +31,7 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
     /** No encryption. */
     public static final ReplicationTls NONE = new ReplicationTls(Mode.DISABLED, null);
 
-    /** Checks that a file is there exactly where it is needed. */
+    /** Checks that a CA file is given if and only if the mode requires one. */
     public ReplicationTls {
         if ((mode == Mode.VERIFIED) != (caFile != null)) {
             throw new IllegalArgumentException("replication-ca-file: " + caFile
@@ -39,7 +39,9 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
         }
     }
 
-    /** The options of CHANGE REPLICATION SOURCE or CHANGE MASTER to go with each new source, with a leading comma; empty for none. */
+    /**
+     * The CHANGE REPLICATION SOURCE or CHANGE MASTER options for each new source, with a leading comma; empty for none.
+     */
     String sourceOptions(String prefix) {
         return mode == Mode.VERIFIED
                 ? ", " + prefix + "_SSL=1, " + prefix + "_SSL_VERIFY_SERVER_CERT=1, " + prefix + "_SSL_CA="
@@ -47,7 +49,7 @@ public record ReplicationTls(Mode mode, @Nullable String caFile) {
                 : "";
     }
 
-    /** The additional options for a connection that didn't exist before. */
+    /** The additional options for a new channel. */
     String newChannelOptions(String prefix) {
         return mode == Mode.DISABLED ? ", " + prefix + "_SSL=0" : "";
     }

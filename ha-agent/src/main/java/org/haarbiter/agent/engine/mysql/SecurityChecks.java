@@ -19,14 +19,13 @@ import org.haarbiter.common.tls.CaCertificates;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reports a server's security weaknesses, each with its remedy. If an agent authenticates itself to the masters, its server should
- * be as careful. If agents speak in the clear, the network is trusted anyhow. The expiry of the server's certificate is always
- * reported.
+ * Reports a server's security weaknesses, each with its remedy. Most checks apply only if the agents use TLS; otherwise
+ * the network is trusted anyway. The expiry of the server's certificate is always checked.
  */
 final class SecurityChecks {
     /**
-     * MySQL's queries for secure_file_priv and the source's certificate check. That setting may name another directory, or none at all,
-     * which only MySQL allows.
+     * MySQL's queries for secure_file_priv and for verification of the source's certificate. Only MySQL allows
+     * secure_file_priv to be NULL instead of a directory.
      */
     private static final String MYSQL_SQL = "SELECT COALESCE(@@GLOBAL.secure_file_priv,'none');"
             + "SELECT SSL_VERIFY_SERVER_CERTIFICATE AS checked, HOST AS host, PORT AS port FROM performance_schema.replication_connection_configuration"
@@ -34,7 +33,7 @@ final class SecurityChecks {
 
     private static final String MARIADB_SQL = "SELECT COALESCE(@@GLOBAL.secure_file_priv,'');SHOW SLAVE STATUS";
 
-    /** The format in which OpenSSL prints times, with two spaces before a day of one digit. */
+    /** OpenSSL's time format, in which a one-digit day is preceded by two spaces. */
     private static final DateTimeFormatter TIME_FORMAT =
             DateTimeFormatter.ofPattern("MMM d HH:mm:ss yyyy z", Locale.ROOT);
 
@@ -134,7 +133,7 @@ final class SecurityChecks {
                             settings, source, dialect == SqlDialect.MARIADB, deadlineNanos)
                     .run(null, false);
             if (failure != null) {
-                // The statement below would end replication.
+                // The remedy below would break replication.
                 found.add(Problem.warning(
                         ProblemCode.SOURCE_NOT_VERIFIED,
                         "The replica does not verify its source's certificate yet, and a verified login would fail: "

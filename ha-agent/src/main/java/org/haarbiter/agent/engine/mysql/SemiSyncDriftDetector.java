@@ -1,24 +1,24 @@
 package org.haarbiter.agent.engine.mysql;
 
 /**
- * Tells whether somebody else has let commits through without acknowledgement since this agent last set how many they wait for. A
- * change that was undone shows in no setting, and a proof that counts acknowledgements would rely on those commits, too. The server
- * counts how often its semi-synchronous replication was switched off, by anybody and for any reason. Any thread.
+ * Detects whether an external change has let commits succeed without acks since this agent last set the required acks.
+ * A reverted change is not visible in any setting, yet the lossless proof would rely on those commits too. The server
+ * counts every time semi-sync is turned off, for any reason. Thread-safe.
  */
 final class SemiSyncDriftDetector {
     private static final long UNKNOWN = -1;
 
     private long baseline = UNKNOWN;
 
-    /** Accepts the current state as this agent's own: the server's count up to the next probe doesn't matter. */
+    /** Attributes the current state to this agent: the next probe sets a new baseline. */
     synchronized void reset() {
         baseline = UNKNOWN;
     }
 
     /**
-     * True if somebody else has switched semi-synchronous replication off since this agent last set it.
+     * True if semi-sync was turned off externally since this agent last configured it.
      *
-     * @param disableCount how often it was switched off since the server's start; less than 0 if the server doesn't say
+     * @param disableCount how often it was turned off since the server started; negative if unknown
      */
     synchronized boolean wasDisabledExternally(long disableCount) {
         if (baseline == UNKNOWN) {

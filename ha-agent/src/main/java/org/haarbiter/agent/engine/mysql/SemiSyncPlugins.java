@@ -6,13 +6,13 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
 /**
- * The plugins of MySQL's semi-synchronous replication: without them their variables are unknown. Each member needs both, since it
- * may become a primary or a replica.
+ * The state of MySQL's semi-sync plugins, without which their variables do not exist. Each member needs both, because
+ * it may become a primary or a replica.
  *
- * @param sourceLoaded true if commits here can wait for acknowledgements
- * @param replicaLoaded true if the server can acknowledge what it receives
- * @param replicaEnabled true if the server does acknowledge, since its group wants acknowledgements
- * @param readOnly true if plugins can't be loaded, not even by root
+ * @param sourceLoaded true if commits can wait for acks
+ * @param replicaLoaded true if the server can send acks
+ * @param replicaEnabled true if the server does send acks, because its group requires them
+ * @param readOnly true if super_read_only prevents loading plugins, even for root
  */
 record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean replicaEnabled, boolean readOnly) {
     static final SemiSyncPlugins UNKNOWN = new SemiSyncPlugins(false, false, false, false);
@@ -21,8 +21,8 @@ record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean repl
             + " ('rpl_semi_sync_source_enabled','rpl_semi_sync_replica_enabled','super_read_only')";
 
     /**
-     * The statement that loads the source plugin. It ends a polling thread, which takes up to a second; meanwhile the server answers no
-     * query for a global variable.
+     * Loads the source plugin. This stops a polling thread, which takes up to a second and blocks all queries for
+     * global variables.
      */
     private static final String INSTALL_SOURCE = "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'";
 
@@ -38,8 +38,8 @@ record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean repl
     }
 
     /**
-     * Reports a missing plugin. A server that acknowledges needs the source plugin to be promoted, since its group's next primary must
-     * wait for replicas, too. Other servers can be the primary without it.
+     * Reports a missing plugin. A semi-sync replica needs the source plugin to be promoted, because its group's next
+     * primary must wait for acks too. Other servers can be promoted without it.
      */
     void check(ProblemCollector found) {
         if (!sourceLoaded) {
@@ -57,7 +57,7 @@ record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean repl
         }
     }
 
-    /** The statements that load what is missing. */
+    /** The statements that load the missing plugins. */
     String installSql() {
         List<String> statements = new ArrayList<>();
         if (readOnly) {

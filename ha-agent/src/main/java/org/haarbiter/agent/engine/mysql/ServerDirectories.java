@@ -19,7 +19,7 @@ final class ServerDirectories {
         Path data = Path.of(variables.variable("datadir"));
         for (int i = 0; i < variables.size(); i++) {
             String name = variables.text(i, 0);
-            // There may be several for temporary files.
+            // tmpdir may list several directories.
             String value = variables.text(i, 1).replaceFirst(":.*", "");
             if (value.isEmpty() || name.equals("datadir")) {
                 continue;

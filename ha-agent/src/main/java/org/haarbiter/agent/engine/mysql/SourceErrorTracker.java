@@ -11,18 +11,23 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers that a source has refused to send what the replica asks for. The source says so within a second of each attempt, and
- * until then the replica's input seems to run. After a refusal the input counts as running only once something has arrived. One
- * thread.
+ * Remembers that a source has rejected the replica's binary log request. The error arrives within a second of each
+ * attempt, and until then the receiver appears to run. After a rejection the receiver counts as running only once data
+ * has arrived. Confined to one thread.
  */
 final class SourceErrorTracker {
-    /** The errors for a log that the source can't read: MariaDB's number, and MySQL's, whose text also contains MariaDB's. */
+    /**
+     * The errors for a binary log that the source cannot read: MariaDB's code, and MySQL's, whose message also contains
+     * MariaDB's.
+     */
     private static final Set<Integer> BINLOG_READ_ERRORS = Set.of(1236, 13114);
 
     private @Nullable HostPort failedSource;
     private String activityAtError = "";
 
-    /** The given state, but with the input only trying if the source has refused and nothing has arrived since. */
+    /**
+     * The given status, with the receiver as connecting if the source has rejected it and nothing has arrived since.
+     */
     ReplicaStatus adjust(ReplicaStatus status) {
         String activity = status.activityMarker() + " " + status.received();
         if (BINLOG_READ_ERRORS.contains(status.receiverErrno())) {
@@ -38,9 +43,9 @@ final class SourceErrorTracker {
     }
 
     /**
-     * The server's fitness, judged by its positions and its last error.
+     * The server's eligibility, given its positions and its last error.
      *
-     * @param base the fitness from the other checks
+     * @param base the eligibility from the other checks
      * @param lostMillis as {@link Eligibility#lostMillis}
      */
     static Eligibility eligibility(

@@ -18,13 +18,13 @@ import org.haarbiter.common.tls.ServerTrustManager;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The proof that a remote server must give before the agent reveals the replication account: the same as a replica here demands. An
- * instance serves one connection.
+ * Verifies a remote server before the agent sends the replication credentials, to the same standard as the local
+ * replica. An instance serves one connection.
  */
 final class SourceTlsVerifier {
     private final @Nullable SSLContext context;
 
-    /** The check of the server's certificate; null if any server may answer. */
+    /** Verifies the server's certificate; null if any server is accepted. */
     private final @Nullable DeferredTrustManager trustManager;
 
     private final boolean alwaysFails;
@@ -42,8 +42,8 @@ final class SourceTlsVerifier {
     }
 
     /**
-     * The proof that replicas are configured to demand. MariaDB replicas answer challenges, and tell their password to no server that
-     * hasn't proved its identity.
+     * The verification that replicas are configured to perform. MariaDB replicas use challenge-response authentication,
+     * and never disclose their password to an unverified server.
      */
     static SourceTlsVerifier of(ReplicationTls tls, boolean mariadb) throws IOException, GeneralSecurityException {
         return switch (tls.mode()) {
@@ -57,7 +57,7 @@ final class SourceTlsVerifier {
         return new SourceTlsVerifier(null, null, false, !mariadb);
     }
 
-    /** Demands no proof, but encrypts if the server offers that. */
+    /** Verifies nothing, but uses TLS if the server offers it. */
     static SourceTlsVerifier encryptOnly(boolean mariadb) throws GeneralSecurityException {
         return new SourceTlsVerifier(context(new AcceptAllTrustManager()), null, false, !mariadb);
     }
@@ -67,12 +67,12 @@ final class SourceTlsVerifier {
         return new SourceTlsVerifier(context(trustManager), trustManager, false, true);
     }
 
-    /** A proof that no server can give. */
+    /** A verifier that rejects every server. */
     static SourceTlsVerifier rejectAll() {
         return new SourceTlsVerifier(null, null, true, false);
     }
 
-    /** True if the connection is to be encrypted when the server offers TLS. */
+    /** True if the connection uses TLS when the server offers it. */
     boolean usesTls() {
         return context != null;
     }
@@ -91,12 +91,12 @@ final class SourceTlsVerifier {
         return sslSocket;
     }
 
-    /** The server may ask for the password itself, and not only for the answer to a challenge. */
+    /** True if the server may request the password itself, not only a challenge response. */
     boolean allowsPasswordDisclosure() {
         return allowsPasswordDisclosure;
     }
 
-    /** The part of the proof that is missing once encryption is settled; null if nothing is missing. */
+    /** Why verification failed, once TLS has been negotiated or skipped; null if it succeeded. */
     @Nullable
     String trustFailure(boolean encrypted) {
         if (alwaysFails) {
@@ -118,22 +118,22 @@ final class SourceTlsVerifier {
         return context;
     }
 
-    /** Trusts any certificate, like a replica that isn't told to check it. */
+    /** Trusts any certificate, like a replica without certificate verification. */
     private static class AcceptAllTrustManager extends ServerTrustManager {
         @Override
         public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket) {
-            // Replicas don't check it either.
+            // Replicas do not verify it either.
         }
     }
 
     /**
-     * Checks the certificate, but always lets the handshake finish. A server counts aborted handshakes; after 100 it refuses all
-     * connections from this host, including its replicas'.
+     * Verifies the certificate, but always lets the handshake finish. A server counts aborted handshakes; after 100 it
+     * blocks this host, including its replica.
      */
     private static final class DeferredTrustManager extends AcceptAllTrustManager {
         private final X509ExtendedTrustManager delegate;
 
-        /** The objection to the certificate; null once a certificate was found valid. */
+        /** Why the certificate was rejected; null once a certificate has been verified. */
         private volatile @Nullable String failure = "it showed no certificate";
 
         DeferredTrustManager(X509ExtendedTrustManager delegate) {

@@ -18,7 +18,10 @@ final class SqlChangeLog {
     private static final Pattern READ_ONLY =
             Pattern.compile("\\s*(SELECT |SHOW |DO |SET (?!.*GLOBAL )(SESSION |@\\w)|$)");
 
-    /** A request that the server keeps rejecting is logged once in this time; a failed step is retried ten times a second. */
+    /**
+     * A request that the server keeps rejecting is logged once per interval; a failed step is retried ten times a
+     * second.
+     */
     private static final long REPEAT_INTERVAL_NANOS = 10_000_000_000L;
 
     private String lastChanges = "";
@@ -42,7 +45,7 @@ final class SqlChangeLog {
         rejected = false;
     }
 
-    /** Notes that the server has rejected the last request. */
+    /** Records that the server has rejected the last request. */
     void onRejected() {
         rejected |= lastWasChange;
     }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads the settings that clients of a MySQL or MariaDB server rely on, and that aren't replicated. Stateless. */
 final class SqlConfigReader {
-    /** The settings to compare, as far as the server has them. Settings that no client would notice are left out. */
+    /** The settings to compare, if the server has them. Settings that no client would notice are omitted. */
     private static final List<String> COMPARED_VARIABLES = List.of(
             ConfigSnapshot.SQL_MODE,
             "activate_all_roles_on_login",
@@ -62,10 +62,10 @@ final class SqlConfigReader {
             "updatable_views_with_limit",
             "wait_timeout");
 
-    /** The queries for the setup, which any account may run. */
+    /** The queries for the configuration, which any account may run. */
     static final String SQL =
             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('" + String.join("','", COMPARED_VARIABLES) + "');"
-                    // Not NOW(): the session's zone may be another one, by init_connect.
+                    // Not NOW(): init_connect may have changed the session's time zone.
                     + "SELECT CONCAT(@@GLOBAL.time_zone, ' ', TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(),"
                     + " CONVERT_TZ(UTC_TIMESTAMP(), '+00:00', @@GLOBAL.time_zone))),"
                     + " CONVERT_TZ('2000-01-01', 'UTC', 'Europe/London') IS NOT NULL;"
@@ -74,21 +74,21 @@ final class SqlConfigReader {
                     + " ('AUTHENTICATION','STORAGE ENGINE','FTPARSER','FUNCTION','DATA TYPE') ORDER BY PLUGIN_NAME";
 
     /**
-     * MariaDB's query for the settings that somebody has changed while the server ran. MySQL's answer to this changes with each session
-     * that sets one for itself (performance_schema.variables_info, 9.7).
+     * MariaDB's query for the settings that were changed at run time. MySQL has no usable equivalent:
+     * performance_schema.variables_info (9.7) also changes when a session sets its own value.
      */
     static final String UNPERSISTED_SQL =
             "SELECT LOWER(GROUP_CONCAT(VARIABLE_NAME ORDER BY VARIABLE_NAME SEPARATOR ', ')) FROM"
                     + " information_schema.SYSTEM_VARIABLES WHERE GLOBAL_VALUE_ORIGIN='SQL' AND VARIABLE_NAME IN ('"
                     + String.join("','", COMPARED_VARIABLES)
-                    // The agent raises that one itself at times.
+                    // The agent itself sometimes raises max_connections.
                     + "') AND VARIABLE_NAME<>'MAX_CONNECTIONS'";
 
     private SqlConfigReader() {}
 
     /**
-     * The problem of settings that a restart may undo; null if none was changed. After a power cut all servers of a group would have other
-     * settings at once.
+     * The problem of settings that a restart may undo; null if none was changed. After a power failure they would
+     * revert on all servers of a group at once.
      *
      * @param names the result of {@link #UNPERSISTED_SQL}
      */
@@ -102,7 +102,7 @@ final class SqlConfigReader {
     }
 
     /**
-     * Reads the setup from the queries' results.
+     * Parses the configuration from the query results.
      *
      * @param results the results of {@link #SQL}
      */
@@ -117,7 +117,7 @@ final class SqlConfigReader {
         QueryResult pluginRows = results.get(2);
         List<String> plugins = new ArrayList<>();
         for (int i = 0; i < pluginRows.size(); i++) {
-            plugins.add(pluginRows.text(i, 0) + "=" + pluginRows.text(i, 1)); // built in where that is empty
+            plugins.add(pluginRows.text(i, 0) + "=" + pluginRows.text(i, 1)); // no library if built in
         }
         settings.put(ConfigSnapshot.PLUGINS, String.join(",", plugins));
         return new ConfigSnapshot("", Collections.emptySortedMap(), settings);

@@ -27,9 +27,10 @@ import org.jspecify.annotations.Nullable;
 abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.EngineChecks, SqlHousekeeper.Tasks
         permits MysqlEngine, MariadbEngine {
     /**
-     * The statement that starts a new binary log on a server that is about to be opened. The first write waits for a replica to attach,
-     * and each replica's position is searched from the beginning of the log. With 32,000 transactions in the log, a replica had the next
-     * one after 44 to 70 ms (MySQL 9.7). On MariaDB 10.11 it took 126 to 137 ms. From a new log it took 20 to 28 ms and 4 to 6 ms.
+     * Rotates the binary log on a server that is about to become writable. The first write waits for a replica to
+     * connect, and the source scans the log from its start for each replica's position. With 32,000 transactions in the
+     * log, a replica received the next one after 44 to 70 ms on MySQL 9.7 and 126 to 137 ms on MariaDB 10.11. With a
+     * new log it took 20 to 28 ms and 4 to 6 ms.
      */
     static final String NEW_BINARY_LOG = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS";
 
@@ -107,13 +108,13 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
     }
 
-    /** The statement that makes the server refuse writes; it waits for commits that are under way. */
+    /** The statement that makes the server read-only; it waits for running commits. */
     abstract String readOnlySql();
 
     abstract String allowWritesSql();
 
     /**
-     * The transactions in the binary logs that the primary lacks; null if there are none.
+     * The transactions in the binary logs that the primary is missing; null if there are none.
      *
      * @param probe the server's state, just probed
      * @param status the server's replication state, just probed
@@ -124,14 +125,14 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
     abstract void replaceData(HostPort donor, ProgressListener progress, long deadlineNanos) throws EngineException;
 
-    /** Does the work of {@link #promote}, which has noted that writes may be open from now on. */
+    /** Implements {@link #promote}, which has already recorded that the server may be writable. */
     abstract void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException;
 
     /** Closes the resources of the specific engine. */
     void onClose() {}
 
-    /** The text that says why a rebuild must wait for received changes, and what to do if it would wait for ever. */
+    /** Explains why a rebuild must wait for received transactions, with the remedy if the applier is stopped. */
     static String unappliedMessage(ReplicaStatus status, String resetSql) {
         return status.applierRunning()
                 ? " are received and not applied yet: ask again"
@@ -140,8 +141,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     /**
-     * True if enough replicas are attached already, such as the replica that goes ahead in a planned switch. The first write then waits
-     * for no other replica, so {@link #NEW_BINARY_LOG} isn't needed.
+     * True if enough semi-sync replicas are already connected, such as the replica that is repointed ahead of a
+     * switchover. The first write then waits for no new replica, so {@link #NEW_BINARY_LOG} is not needed.
      */
     static boolean hasEnoughSyncReplicas(@Nullable ReplicaStatus status, PromoteRequest request) {
         return status != null
@@ -149,7 +150,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 && status.semiSync().syncReplicas() >= request.requiredAcks();
     }
 
-    /** True if the server still receives, as it does from the drained primary in a planned switch. */
+    /**
+     * True if the receiver thread is not stopped, as when it still replicates from the drained primary in a switchover.
+     */
     static boolean isReceiving(@Nullable ReplicaStatus status) {
         return status != null && status.receiver() != ReplicaStatus.ReceiverState.STOPPED;
     }
@@ -223,13 +226,13 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final @Nullable Observation drain(Duration timeout) throws EngineException {
         rebuilds.requireCompleteData("refusing new writes");
-        // Where it fails, writes are open again.
+        // A failed drain enables writes again.
         return trackWritability(() -> drainWrites(System.nanoTime() + timeout.toNanos()));
     }
 
     /**
-     * Refuses new writes and reads the position in one request. Every client waits for both, so they take only one turn of the server's
-     * and the agent's threads.
+     * Disables writes and reads the position in one request. All clients wait for both steps, and a second request
+     * would add scheduling delay for the server's and the agent's threads.
      */
     private @Nullable Observation drainWrites(long deadline) throws EngineException {
         String operation = "refusing new writes for a switch";
@@ -249,14 +252,15 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                         "KILL QUERY " + commands.connection().connectionId(),
                         System.nanoTime() + KILL_QUERY_TIMEOUT_NANOS);
             }
-            // The server lets it wait no longer than a second.
+            // The session's lock_wait_timeout is 1 s.
             long recoveryDeadline = System.nanoTime() + 1_500_000_000L;
-            // A session that was lost meanwhile doesn't know, and what was closed before must not be opened.
+            // A server that was already read-only must stay so. After a reconnect the variable is unset, with the same
+            // effect.
             if (commands.run(operation, "SELECT @was_open", recoveryDeadline)
                     .get(0)
                     .text(0, 0)
                     .equals("1")) {
-                // It may have come to pass after all.
+                // The statement may have taken effect despite the error.
                 commands.run(operation, allowWritesSql(), recoveryDeadline);
             }
             throw new EngineException(
@@ -269,7 +273,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
     }
 
-    /** Throws where commits don't wait for so many acknowledgements. */
+    /** Throws unless commits wait for the expected number of acks. */
     final void verifyRequiredAcks(String operation, int expectedAcks, long deadline) throws EngineException {
         int actualAcks =
                 observer.queryReplication(operation, deadline).semiSync().requiredAcks();
@@ -279,7 +283,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
     }
 
-    /** Notes that the group's own input was stopped, or acknowledging was switched: an operator's channels must be kept going. */
+    /**
+     * Schedules a restart of the unmanaged channels, after the group's receiver was stopped or semi-sync was toggled.
+     */
     final void scheduleChannelRestart() {
         if (unmanagedChannels.requestRestart()) {
             housekeeper.wakeUp();

@@ -36,13 +36,13 @@ final class SqlHousekeeper {
          */
         default void warmLoginCache(long deadlineNanos) {}
 
-        /** Asks the server for facts that seldom change. Called every few seconds. */
+        /** Queries metadata that seldom changes. Called every few seconds. */
         void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
                 throws MysqlException;
     }
 
     /**
-     * Creates the thread, which closes the checker when it ends.
+     * Creates the thread, which closes the checker when it exits.
      *
      * @param standbyConnections the connections that must be logged in before a fence or a command needs them
      */
@@ -67,7 +67,10 @@ final class SqlHousekeeper {
         thread.start();
     }
 
-    /** Records whether the server answered the latest probe. Housekeeping pauses while it does not. For the probe thread. */
+    /**
+     * Records whether the server responded to the latest probe. Housekeeping pauses while it does not. Probe thread
+     * only.
+     */
     void setResponsive(boolean answered) {
         boolean wasResponsive = responsive;
         responsive = answered;
@@ -76,12 +79,12 @@ final class SqlHousekeeper {
         }
     }
 
-    /** Starts the next round without waiting for the interval. Any thread. */
+    /** Starts the next round without waiting for the interval. Thread-safe. */
     void wakeUp() {
         LockSupport.unpark(thread);
     }
 
-    /** Lets the thread end after its current round, or when it is next woken. */
+    /** Makes the thread exit after its current round, or when it is next woken. */
     void requestStop() {
         closed = true;
     }
@@ -90,7 +93,7 @@ final class SqlHousekeeper {
         checkConnection.close();
     }
 
-    /** Waits up to two seconds for the thread to end. */
+    /** Waits up to two seconds for the thread to exit. */
     void awaitStop() {
         try {
             thread.join(2_000);
@@ -153,12 +156,13 @@ final class SqlHousekeeper {
             if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 throw e;
             }
-            // Mostly commits wait, or a privilege is missing. The checks that follow report that, and must still run.
+            // The usual causes are waiting commits or a missing privilege. The following checks report them, and must
+            // still run.
             LOG.debug("looking at binary logs and channels", e);
         }
     }
 
-    /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
+    /** Warms up the failover code paths without side effects: loading a class during a failover costs milliseconds. */
     private void warmUp() {
         local.connectionReset().count();
     }

@@ -44,7 +44,7 @@ final class SqlObserver implements AutoCloseable {
     /** The newest replication state, which commands use too; null until this process has reported one. */
     private volatile @Nullable ReplicaStatus lastStatus;
 
-    // Only the observing thread uses these.
+    // Confined to the probe thread.
     private String attachedInstance = "";
     private final SourceErrorTracker sourceErrors = new SourceErrorTracker();
     private final RejectedConnections rejectedConnections = new RejectedConnections("max_connections");
@@ -88,7 +88,10 @@ final class SqlObserver implements AutoCloseable {
         sourceChecker.reset();
     }
 
-    /** Queries the replication status of a server that has answered the probe, and applies the workarounds for stalls. */
+    /**
+     * Queries the replication status of a server that has responded to the probe, and applies the workarounds for
+     * stalls.
+     */
     Observation observeRunning(ProbeResult probe, long deadline) {
         ServerProcess server = Objects.requireNonNull(monitor.server());
         List<Problem> problems = new ArrayList<>();
@@ -125,7 +128,8 @@ final class SqlObserver implements AutoCloseable {
                 local.exitHandler().recheck();
             }
             status = lastStatus;
-            // A full server may have let the agent in on the one connection that it keeps for administrators.
+            // At its connection limit, the server may have accepted the probe on the one connection reserved for
+            // administrators.
             if (e.isTooManyConnections()) {
                 agentRejection = e.connectionLimitMessage();
             } else {
@@ -144,7 +148,7 @@ final class SqlObserver implements AutoCloseable {
         ProblemCollector.addIfAny(problems, queries.backupProblem());
         problems.addAll(unmanagedChannels.problems());
         if (status != null && status.receiverErrno() != 0) {
-            // It counts the attempts, which would make another sentence of it each second.
+            // Strip the attempt counter, which would change the message every second.
             problems.add(Problem.warning(
                     ProblemCode.REPLICATION_ERROR,
                     "The receiver thread for " + status.source() + " reports error " + status.receiverErrno() + " ("
@@ -235,12 +239,15 @@ final class SqlObserver implements AutoCloseable {
                 status.connections().open(), status.connections().limit());
     }
 
-    /** The statements of a whole probe, which a command can append to its own; {@link #updateReplication} and {@link #toObservation} read their results. */
+    /**
+     * The statements of a full probe, which a command can append to its own; {@link #updateReplication} and
+     * {@link #toObservation} parse their results.
+     */
     String fullProbeSql() {
         return queries.probeSql() + ";" + queries.replicationSql();
     }
 
-    /** Probes replication anew for a command. */
+    /** Queries the current replication status for a command. */
     ReplicaStatus queryReplication(String operation, long deadline) throws EngineException {
         return updateReplication(commands.run(operation, fullProbeSql(), deadline), 0);
     }
@@ -259,8 +266,9 @@ final class SqlObserver implements AutoCloseable {
     }
 
     /**
-     * The observation that a command got from {@link #fullProbeSql}. A command can't judge the server's condition, so that comes from the
-     * newest probe. Null if that probe was of another process, or found the server not running.
+     * Builds an observation from a command's {@link #fullProbeSql} results. A command cannot determine the server's
+     * health, so that comes from the latest probe. Null if that probe was of another process, or found the server not
+     * running.
      */
     @Nullable
     Observation toObservation(ServerProcess server, List<QueryResult> results, int offset) {
@@ -305,7 +313,7 @@ final class SqlObserver implements AutoCloseable {
         return status != null && status.source() != null;
     }
 
-    /** How long ago the source was heard, in ms; -1 where it never was. */
+    /** The time since the last contact with the source, in ms; -1 if there was none. */
     long sourceLastSeenMillis() {
         return lagEstimator.lastSeenMillis(System.nanoTime());
     }

@@ -45,7 +45,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         /** Called when the monitor has moved to another server process, before that process is watched for its exit. */
         void onNewProcess();
 
-        /** Completes the observation of a server that has answered the probe. */
+        /** Completes the observation of a server that has responded to the probe. */
         Observation onResponse(ProbeResult probe, long deadlineNanos);
 
         /** The milliseconds since the last contact with the source; -1 if there was none. */
@@ -109,7 +109,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         }
     }
 
-    /** Finds a server that doesn't listen yet by its data directory, so that it can be fenced. */
+    /** Finds a server that is not yet listening by its data directory, so that it can be fenced. */
     private void findStartingServer() {
         ServerProcess current = monitor.server();
         if ((current != null && current.pollExit() == null) || System.nanoTime() - nextScanNanos < 0) {
@@ -174,7 +174,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         ServerProcess current = monitor.server();
         ServerProcess found = ServerProcess.of(pid);
         if (current == null || !current.instance().equals(found.instance())) {
-            // The death of the previous process must be reported before the watch moves on.
+            // The previous process's exit must be reported before the new one is watched.
             local.exitHandler().recheck();
             starting = serverWasAbsent || current != null;
             attachProcess(found);

@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.mysql;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names by which replication tells servers apart.
+ * The identifiers that distinguish servers in replication.
  *
  * @param serverId {@code server_id}, which must differ between servers
  * @param uuid {@code server_uuid}; empty on MariaDB, which has none
@@ -20,7 +20,7 @@ record SqlServerIdentity(String serverId, String uuid, String location) {
         return new SqlServerIdentity(row.text(0, 0), row.text(0, 1), row.text(0, 2));
     }
 
-    /** The reason why two servers with these names can't follow each other, with the remedy; null if they can. */
+    /** Why the two servers cannot replicate from each other, with the remedy; null if they can. */
     @Nullable
     String conflictWith(SqlServerIdentity other) {
         if (!uuid.isEmpty() && uuid.equals(other.uuid)) {

@@ -17,7 +17,7 @@ final class StallResolver implements AutoCloseable {
     private final BlockedCloneResolver cloneResolver;
     private final GlobalLockDetector lockDetector;
 
-    /** The remedy for a stuck binary log sender; null for MySQL, which doesn't have that fault. */
+    /** Resolves a stuck binary log dump thread; null for MySQL, which does not have that bug. */
     private final @Nullable StuckDumpThreadResolver dumpThreadResolver;
 
     StallResolver(LocalServer local, BlockedWriteResolver writeResolver, SemiSyncDriftDetector driftDetector) {
@@ -36,7 +36,7 @@ final class StallResolver implements AutoCloseable {
         writeResolver.onPromoted();
     }
 
-    /** Notes that, from now on, commits wait for as many acknowledgements as this agent has set. */
+    /** Records that this agent has just set the required acks. */
     void onRequiredAcksSet() {
         driftDetector.reset();
         cloneResolver.cancelRestore();

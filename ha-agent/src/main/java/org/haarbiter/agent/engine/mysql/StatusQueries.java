@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /** An engine's status queries, and the interpretation of their results. The probe thread and commands call it concurrently. */
 interface StatusQueries {
-    /** The statement of every tick; its result goes to {@link #parseProbe}. */
+    /** The query that every probe runs; pass its result to {@link #parseProbe}. */
     String probeSql();
 
     ProbeResult parseProbe(QueryResult rows);
@@ -20,21 +20,21 @@ interface StatusQueries {
 
     ReplicaStatus parseReplication(List<QueryResult> results, Position applied);
 
-    /** Learns the facts about a new server process that don't change while it runs. */
+    /** Reads the properties of a new server process that do not change while it runs. */
     void onAttach(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
             throws MysqlException;
 
-    /** {@link Eligibility#lostMillis} of this run of the server. */
+    /** {@link Eligibility#lostMillis} of the current server process. */
     default long lostMillis() {
         return -1;
     }
 
-    /** {@link Observation#dropsUnappliedOnRestart} of this run of the server. */
+    /** {@link Observation#dropsUnappliedOnRestart} of the current server process. */
     default boolean dropsRelayLogOnRestart() {
         return false;
     }
 
-    /** Why no other member can be rebuilt from this one; null where nothing is known to stand against it. */
+    /** Why no other member can be rebuilt from this one; null if no reason is known. */
     default @Nullable Problem backupProblem() {
         return null;
     }

@@ -11,12 +11,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Frees a MariaDB primary whose only replica can't attach any more (seen in 10.11.19). A thread that sends the binary log may end right after its
- * start, as after {@code START SLAVE; STOP SLAVE}. It then waits for the thread of acknowledgements, which sleeps until another replica attaches.
- * The same replica's next sender waits for the first, and all commits wait for that replica.
+ * Unblocks a MariaDB primary whose only replica can no longer connect (seen in 10.11.19). A binary log dump thread may
+ * exit right after it starts, as after {@code START SLAVE; STOP SLAVE}. It then waits for the ack receiver thread,
+ * which sleeps until another replica connects. The same replica's next dump thread waits for the first, and all commits
+ * wait for that replica.
  *
- * <p>So the agent attaches as a replica for a moment. It starts before the first transaction and never answers, so it acknowledges nothing. One
- * thread, on which the server is also looked at: else a look would count the agent as a replica.
+ * <p>The agent therefore connects briefly as a replica. It starts before the first transaction and never replies, so it
+ * acknowledges nothing. Confined to the probe thread; otherwise a probe would count the agent as a replica.
  */
 final class StuckDumpThreadResolver {
     private static final Logger LOG = LoggerFactory.getLogger(StuckDumpThreadResolver.class);
@@ -25,15 +26,15 @@ final class StuckDumpThreadResolver {
             "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting to finalize termination'";
 
     /**
-     * The statement that sets a session up as a replica's. By its heartbeats, every 100 ms, the sender notices if this agent has gone
-     * without ending it.
+     * Initializes a session as a replica's. The 100 ms heartbeats let the dump thread notice if the agent disappears
+     * without killing it.
      */
     private static final String REPLICA_INIT_SQL = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
             + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
 
     private static final int NO_SUCH_SESSION = 1094;
 
-    /** After this many probes, the agent attaches only once in every such number of probes. */
+    /** After this many probes, the agent connects only once per that many probes. */
     private static final int FAST_RETRIES = 10;
 
     private static final long PROBE_INTERVAL_NANOS = 1_000_000_000;
@@ -43,14 +44,17 @@ final class StuckDumpThreadResolver {
     private final MysqlSettings settings;
     private long nextCheckNanos = System.nanoTime();
 
-    /** The number of probes in a row that have found an ending sender. One says little: every sender passes through that state. */
+    /**
+     * The number of consecutive probes that found an exiting dump thread. One proves little: every dump thread passes
+     * through that state.
+     */
     private int stuckProbes;
 
     StuckDumpThreadResolver(MysqlSettings settings) {
         this.settings = settings;
     }
 
-    /** Checks a server that takes writes for a stuck sender, and tries to free it. */
+    /** Checks a writable server for a stuck dump thread, and tries to unblock it. */
     void check(ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, long deadline)
             throws MysqlException {
         if (status.semiSync().syncReplicas() >= status.semiSync().requiredAcks()) {
@@ -76,7 +80,7 @@ final class StuckDumpThreadResolver {
                 RemoteMysqlConnection.connect(settings.address(), tlsVerifier(), deadline)) {
             session.login(settings.replication());
             session.run(REPLICA_INIT_SQL);
-            // One of the highest ids, and another each time: this sender, too, might not end.
+            // Use one of the highest server IDs, and a different one each time: this dump thread may get stuck too.
             session.requestBinlogDump(-stuckProbes);
             try {
                 while (System.nanoTime() - deadline < 0
@@ -91,13 +95,16 @@ final class StuckDumpThreadResolver {
         }
     }
 
-    /** The proof for the agent's own attachment. The connection is encrypted if the server offers that, since the account may demand it. */
+    /**
+     * The verifier for the agent's replica connection. It uses TLS if the server offers it, because the account may
+     * require it.
+     */
     private SourceTlsVerifier tlsVerifier() throws IOException, GeneralSecurityException {
         SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), true);
         return verifier.usesTls() ? verifier : SourceTlsVerifier.encryptOnly(true);
     }
 
-    /** Kills the agent's replica session at once, so that the next probe doesn't count it. */
+    /** Kills the agent's replica session immediately, so that the next probe does not count it. */
     private static void detach(
             ReconnectingMysqlConnection connection, ServerProcess server, RemoteMysqlConnection session)
             throws MysqlException {
@@ -110,7 +117,7 @@ final class StuckDumpThreadResolver {
         }
     }
 
-    /** The problem of a stuck sender; null if there is nothing to report. */
+    /** The problem of a stuck dump thread; null if there is nothing to report. */
     @Nullable
     Problem problem() {
         return stuckProbes > 2

@@ -19,34 +19,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Examines the applications' tables. The primary's agent reports tables that replicas are slow with, or lose. Every agent reports
- * which tables exist, so that the masters see what a replica lacks. One thread.
+ * Checks the application tables. The primary's agent reports tables that replicate slowly or unsafely. Every agent
+ * reports which tables exist, so that the masters can detect tables that a replica is missing. Confined to one thread.
  */
 final class TableChecks {
     private static final Logger LOG = LoggerFactory.getLogger(TableChecks.class);
 
     /**
-     * The size from which a table without a key is reported. A replica scans such a table for every few changed rows; on a smaller one
-     * nobody notices.
+     * The minimum size at which a table without a key is reported. A replica scans such a table for every few changed
+     * rows, which is negligible for a smaller one.
      */
     private static final int LARGE_TABLE_BYTES = 64 << 20;
 
     private static final int MAX_REPORTED = 3;
 
-    /** The server's own databases. */
+    /** The system schemas. */
     private static final String SYSTEM_SCHEMAS = "('mysql', 'sys')";
 
     /**
-     * The queries about tables. They ask whether the server is read-only, then for the largest tables without any key to find a row by.
-     * Then come each database's table count with a digest of the names, and the same for indexes with their columns. Needs
-     * {@code SELECT ON mysql.*}.
+     * Queries, in order: whether the server is read-only; the largest tables without a usable key; each database's
+     * table count with a digest of the names; the same for indexes with their columns. Needs {@code SELECT ON mysql.*}.
      */
     private static final String SQL =
             "SELECT @@global.read_only;SELECT CONCAT(database_name, '.', table_name) FROM mysql.innodb_index_stats"
                     + " WHERE index_name='GEN_CLUST_INDEX' AND stat_name='size' AND stat_value * @@innodb_page_size >= "
                     + LARGE_TABLE_BYTES + " AND database_name NOT IN " + SYSTEM_SCHEMAS
                     + " ORDER BY stat_value DESC LIMIT " + MAX_REPORTED
-                    // InnoDB lists a table there as it is made, wherever statistics are kept, which is the default.
+                    // With persistent statistics, the default, InnoDB lists a table there when it is created.
                     + ";SELECT database_name, CONCAT(COUNT(*), '-', HEX(BIT_XOR(CRC32(LOWER(table_name)))))"
                     + " FROM mysql.innodb_table_stats WHERE @@global.innodb_stats_persistent=1 AND database_name NOT IN "
                     + SYSTEM_SCHEMAS
@@ -57,7 +56,7 @@ final class TableChecks {
                     + SYSTEM_SCHEMAS
                     + " AND stat_name LIKE 'n\\_diff%' AND table_name NOT LIKE '#%' GROUP BY database_name";
 
-    /** The query for read-only databases, which MariaDB doesn't have. */
+    /** The query for read-only databases, which MariaDB does not have. */
     private static final String READ_ONLY_SCHEMAS_SQL =
             ";SELECT SCHEMA_NAME FROM information_schema.SCHEMATA_EXTENSIONS"
                     + " WHERE OPTIONS LIKE '%READ ONLY=1%' ORDER BY SCHEMA_NAME";
@@ -67,12 +66,12 @@ final class TableChecks {
 
     private final SqlDialect dialect;
 
-    /** The MyISAM tables, found by their files: no statement lists them without a right to all data. */
+    /** The MyISAM tables, found by their files: listing them in SQL requires privileges on all data. */
     private final List<String> myisamTables;
 
     private final TreeMap<String, String> comparedValues = new TreeMap<>();
 
-    /** Looks for MyISAM tables in the data directory; finds none if the agent can't read the files. */
+    /** Scans the data directory for MyISAM tables; finds none if the agent cannot read the files. */
     TableChecks(Path dataDirectory, SqlDialect dialect) {
         this.dialect = dialect;
         this.myisamTables = findMyisamTables(dataDirectory);
@@ -123,16 +122,16 @@ final class TableChecks {
     }
 
     /**
-     * The ALTER TABLE statement for a message, without the table's name unless that is plain. Operators paste the statement, and any
-     * user who may create tables chooses their names.
+     * The ALTER TABLE statement for a remedy. It includes the table name only if that is a plain identifier: operators
+     * paste the statement, and any user who can create tables controls their names.
      */
     private static String alterTableSql(String table, String clause) {
         return "ALTER TABLE " + (SAFE_NAME.matcher(table).matches() ? table : "...") + " " + clause;
     }
 
     /**
-     * Adds the values to compare, and the tables that a copy of this server would lack. The clone plugin leaves MyISAM tables empty;
-     * MariaDB's backup copies them.
+     * Adds the values to compare, and the tables that a rebuild from this server would lose. The clone plugin leaves
+     * MyISAM tables empty; mariadb-backup copies them.
      */
     ConfigSnapshot addTo(ConfigSnapshot config) {
         ConfigSnapshot result = config;
@@ -161,8 +160,8 @@ final class TableChecks {
     }
 
     /**
-     * The directory's matching entries; none if it can't be read. A file system has directories of its own, and databases may be dropped
-     * meanwhile.
+     * The directory's matching entries; none if it is unreadable. A file system has directories of its own, and
+     * databases may be dropped concurrently.
      */
     private static List<Path> listFiles(Path directory, String pattern) {
         List<Path> found = new ArrayList<>();
@@ -174,7 +173,7 @@ final class TableChecks {
         return found;
     }
 
-    /** The name that users know for a stored name: without the file ending and the partition, and with encoded characters decoded. */
+    /** Converts a file name to its SQL name: strips the extension and the partition, and decodes encoded characters. */
     private static String decodeName(String fileName) {
         return ENCODED_CHAR
                 .matcher(fileName.replaceFirst("(#[Pp]#.*)?\\.MYD$", ""))

@@ -11,28 +11,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The replication channels that an operator has set up beside the group's own, to sources elsewhere. They stay as they are, whatever
- * becomes of the server in its group.
+ * The replication channels that an operator has configured to external sources, in addition to the group's channel.
+ * They are preserved regardless of the server's role in its group.
  *
- * <p>But MySQL and MariaDB have one semi-synchronous switch for all channels. If one channel's input is stopped or the switch is
- * turned, the others misread what comes next and stop with an error. This was seen in MySQL 9.7 and MariaDB 10.11. So their inputs
- * are started again after that, and go on where they were.
+ * <p>However, MySQL and MariaDB have a single semi-sync setting for all channels. If one channel's receiver is stopped
+ * or the setting is toggled, the others misparse the next event and stop with an error (seen in MySQL 9.7 and MariaDB
+ * 10.11). Their receivers are therefore restarted afterwards, and resume where they stopped.
  *
- * <p>One thread at a time, but for {@link #requestRestart} and {@link #problems}.
+ * <p>Not thread-safe, except for {@link #requestRestart} and {@link #problems}.
  */
 final class UnmanagedChannels implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(UnmanagedChannels.class);
 
     /**
-     * The errors of an input that has misread an event: its mark, checksum or length is wrong, or it couldn't be written. The input
-     * stops before it has kept any of the event.
+     * The errors of a receiver that has misparsed an event: its magic number, checksum or length is wrong, or it could
+     * not be written. The receiver stops before it stores any part of the event.
      */
     private static final Set<Integer> CORRUPT_EVENT_ERRORS = Set.of(13115, 13117, 13122, 1593, 1595);
 
     /**
-     * One of an operator's channels.
+     * One unmanaged channel.
      *
-     * @param receiverRunning true if the channel's receiving thread runs or tries to
+     * @param receiverRunning true if the channel's receiver thread is running or connecting
      * @param errno the error that stopped that thread; 0 for none
      */
     record Channel(String name, String source, boolean receiverRunning, int errno, boolean applierRunning) {
@@ -41,7 +41,7 @@ final class UnmanagedChannels implements AutoCloseable {
         }
     }
 
-    /** The statements and answers that differ between MySQL and MariaDB. */
+    /** The statements and result parsing that differ between MySQL and MariaDB. */
     interface Dialect {
         /** The query that lists the channels; its result goes to {@link #parseChannels}. */
         String listSql();
@@ -72,9 +72,9 @@ final class UnmanagedChannels implements AutoCloseable {
     }
 
     /**
-     * Notes that the group's own input was stopped, or that the switch for acknowledgements was turned.
+     * Records that the group's receiver was stopped, or that semi-sync was toggled.
      *
-     * @return true if there are other channels: {@link #probe} must come soon then
+     * @return true if there are unmanaged channels, in which case {@link #probe} must run soon
      */
     boolean requestRestart() {
         restartPending = true;
@@ -86,7 +86,7 @@ final class UnmanagedChannels implements AutoCloseable {
         return current;
     }
 
-    /** Notes the channels whose settings were lost when a rebuild replaced this server's data. */
+    /** Records the channels whose settings were lost when a rebuild replaced this server's data. */
     void onLostInRebuild(List<Channel> channels) {
         lostInRebuild = channels;
         for (Channel channel : channels) {
@@ -110,7 +110,7 @@ final class UnmanagedChannels implements AutoCloseable {
     /**
      * Probes the channels.
      *
-     * @param repair true to restart the inputs that were disturbed
+     * @param repair true to restart the affected receivers
      */
     void probe(ServerProcess server, boolean repair, long deadlineNanos) throws MysqlException {
         List<Channel> before = current;

@@ -1,7 +1,7 @@
 /**
- * The engine for MySQL (8.4 and newer) and MariaDB (10.11 and newer). It speaks the servers' protocol itself, over the Unix
- * socket only: every wait has a limit of its own, a statement that isn't answered in time stays outstanding instead of
- * costing the connection, and the socket tells which process it leads to.
+ * The engine for MySQL (8.4 and newer) and MariaDB (10.11 and newer). It implements the client protocol itself, for the
+ * Unix socket only: every wait has its own timeout, a statement that times out stays pending instead of closing the
+ * connection, and the socket identifies the peer process.
  */
 @NullMarked
 package org.haarbiter.agent.engine.mysql;

@@ -3,7 +3,9 @@ package org.haarbiter.agent.engine.probe;
 import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 
-/** Why a {@link ServerProbe} has no answer. The message is for operators. {@link ServerMonitor} decides what that says of the server. */
+/**
+ * A failed {@link ServerProbe}, with a message for operators. {@link ServerMonitor} derives the server's state from it.
+ */
 public final class ProbeException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -25,39 +27,39 @@ public final class ProbeException extends Exception {
         this.state = state;
     }
 
-    /** Nobody listens: the server starts, shuts down, or has ended. */
+    /** The server is not listening: it is starting, is shutting down, or has exited. */
     public static ProbeException notListening(String message) {
         return new ProbeException(Kind.NOT_LISTENING, null, message);
     }
 
-    /** Somebody listens, and no connection comes about. A server whose process exists counts as hung. */
+    /** The server is listening, but no connection can be established. It counts as hung if its process exists. */
     public static ProbeException unreachable(String message) {
         return new ProbeException(Kind.UNREACHABLE, null, message);
     }
 
-    /** The connection has ended. That says nothing of a server whose process exists. */
+    /** The connection was lost. This implies nothing about a server whose process exists. */
     public static ProbeException connectionLost(String message) {
         return new ProbeException(Kind.CONNECTION_LOST, null, message);
     }
 
-    /** No answer has come yet. The question stays outstanding. */
+    /** No response has arrived yet. The request stays outstanding. */
     public static ProbeException timeout(String message) {
         return new ProbeException(Kind.TIMEOUT, null, message);
     }
 
     /**
-     * The server refuses the agent's login. The next attempt comes a second later.
+     * The server denied the agent's login. The next attempt is one second later.
      *
-     * @param state what that says of the server
+     * @param state the server state that this implies
      */
     public static ProbeException loginRejected(ServerState state, String message) {
         return new ProbeException(Kind.LOGIN_REJECTED, state, message);
     }
 
     /**
-     * The server has answered, and not as it must. The connection stays.
+     * The server returned an error or an unexpected response. The connection stays open.
      *
-     * @param state what that says of the server; null for nothing, so that the last state stands
+     * @param state the server state that this implies; null to keep the last state
      */
     public static ProbeException rejected(@Nullable ServerState state, String message) {
         return new ProbeException(Kind.REJECTED, state, message);

@@ -3,10 +3,11 @@ package org.haarbiter.agent.engine.probe;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells from a server's counters whether it turns clients away for too many connections. One thread calls {@link #update}; any may ask.
+ * Detects from a server's counters that it rejects clients because of its connection limit. One thread calls
+ * {@link #update}; any thread may read.
  */
 public final class RejectedConnections {
-    /** A server at its limit has a free place now and then, and is no better for that. */
+    /** A server at its limit occasionally has a free slot, which does not mean that it has recovered. */
     private static final long RECENT_WINDOW_NANOS = 1_000_000_000;
 
     private final String setting;
@@ -14,15 +15,15 @@ public final class RejectedConnections {
     private volatile long lastRejectionNanos;
 
     /**
-     * Knows no counter yet.
+     * Creates a detector with no counter value yet.
      *
-     * @param setting the name of the server's limit
+     * @param setting the name of the server's connection limit
      */
     public RejectedConnections(String setting) {
         this.setting = setting;
     }
 
-    /** Notes how many connections the server has refused since its start. */
+    /** Records how many connections the server has rejected since it started. */
     public void update(long totalRejected) {
         if (lastCount >= 0 && totalRejected > lastCount) {
             lastRejectionNanos = System.nanoTime();
@@ -30,13 +31,16 @@ public final class RejectedConnections {
         lastCount = totalRejected;
     }
 
-    /** Forgets the counter: the server was restarted. */
+    /** Discards the counter after a server restart. */
     public void reset() {
         lastCount = -1;
         lastRejectionNanos = 0;
     }
 
-    /** A sentence if the server is full, or is nearly full and has refused a client in the last second; otherwise null. */
+    /**
+     * A message if the server is at its limit, or is near it and has rejected a client in the last second; otherwise
+     * null.
+     */
     public @Nullable String message(long connections, long limit) {
         long rejectionNanos = lastRejectionNanos;
         boolean recentlyRejected = rejectionNanos != 0

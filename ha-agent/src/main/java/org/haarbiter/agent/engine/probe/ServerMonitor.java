@@ -10,13 +10,14 @@ import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Probes one server, of any engine. This class knows the server's process, keeps one question outstanding, says when silence means hung,
- * and keeps the last state. One thread calls {@link #observe}, {@link #attach} and {@link #recordWritable}; any thread may call the rest.
+ * Probes one server of any engine. Tracks the server's process, keeps at most one request outstanding, decides when an
+ * unresponsive server is hung, and retains the last state. One thread calls {@link #observe}, {@link #attach} and
+ * {@link #recordWritable}; the other methods are thread-safe.
  *
- * @param <S> what the engine knows of one run of its server
+ * @param <S> the engine's information about one server process
  */
 public final class ServerMonitor<S> {
-    /** Each refused login is a line in the server's log, and some servers lock an account after a few. */
+    /** Each denied login adds a line to the server's log, and some servers lock an account after a few. */
     private static final long LOGIN_RETRY_NANOS = 1_000_000_000;
 
     private enum Stage {
@@ -34,13 +35,16 @@ public final class ServerMonitor<S> {
     private volatile @Nullable S server;
     private volatile @Nullable Observation last;
 
-    // Only the probing thread uses these.
+    // Confined to the probe thread.
     private final CpuActivityMonitor cpuMonitor = new CpuActivityMonitor();
     private Stage stage = Stage.IDLE;
     private long pendingSinceNanos;
     private int generationAtRequest;
 
-    /** True if the connection was made to a process that hadn't ended. A later one leads to its successor, and is kept. */
+    /**
+     * True if the connection was made while the attached process was alive. A connection made later is to its
+     * successor, and is kept.
+     */
     private boolean connectedToAttached;
 
     private boolean hasResponded;
@@ -48,11 +52,11 @@ public final class ServerMonitor<S> {
     private long nextLoginNanos;
 
     /**
-     * Knows no process yet.
+     * Creates a monitor with no process attached.
      *
-     * @param address of the server, for messages
-     * @param probeTimeoutMillis a server that is silent for so long is hung
-     * @param busyTimeoutMillis the same for a server that gets processor time meanwhile
+     * @param address the server's address, for messages
+     * @param probeTimeoutMillis the server counts as hung after this time without a response
+     * @param busyTimeoutMillis the same for a server that is using CPU time meanwhile
      */
     public ServerMonitor(HostPort address, ServerProbe<S> probe, int probeTimeoutMillis, int busyTimeoutMillis) {
         this(address, probe, probeTimeoutMillis, busyTimeoutMillis, System::nanoTime);
@@ -72,7 +76,9 @@ public final class ServerMonitor<S> {
         this.busyTimeoutMillis = busyTimeoutMillis;
     }
 
-    /** Probes the server, and returns by the deadline. An answer that comes later is read by the next call, which says how late. */
+    /**
+     * Probes the server, and returns by the deadline. A late response is read by the next call, which reports its age.
+     */
     public Observation observe(long deadlineNanos) {
         if (connectedToAttached && !isAlive()) {
             disconnect();
@@ -112,7 +118,7 @@ public final class ServerMonitor<S> {
             generationAtRequest = writability.generation();
             probe.send();
         }
-        // Before the answer is read: after a fault of the engine's own the next probe asks anew.
+        // Reset before reading, so that after an internal error in the engine the next probe sends a new request.
         stage = Stage.IDLE;
         try {
             Observation observation = probe.read(deadlineNanos);
@@ -144,7 +150,7 @@ public final class ServerMonitor<S> {
         };
     }
 
-    /** The server has said nothing, so its process decides. */
+    /** Without a response, the state is derived from the server's process. */
     private Observation handleNoResponse(ProbeException e) {
         WatchedProcess process = process();
         if (process == null) {
@@ -182,7 +188,7 @@ public final class ServerMonitor<S> {
                                 + " exists");
     }
 
-    /** What was last known of this run, in another state, or with null in the same. */
+    /** The last observation of this process with the given state; null keeps the previous state. */
     private Observation lastInState(@Nullable ServerState state, String detail) {
         Observation previous = last;
         if (previous == null) {
@@ -199,7 +205,7 @@ public final class ServerMonitor<S> {
         probe.disconnect();
     }
 
-    /** Takes this run for the server from now on, and forgets all about the run before. */
+    /** Monitors this server process from now on, and discards all state of the previous one. */
     public void attach(S newServer) {
         server = newServer;
         last = null;
@@ -207,26 +213,26 @@ public final class ServerMonitor<S> {
         writability.reset();
     }
 
-    /** Notes that the answer to the outstanding question shows the server as open to writes, or as closed. */
+    /** Records whether the response to the outstanding request shows the server as writable. */
     public void recordWritable(boolean writable) {
         writability.onProbe(writable, generationAtRequest);
     }
 
-    /** The commands that may open writes, and whether the server is known to be closed. */
+    /** Tracks the commands that may enable writes, and whether the server is known to be fenced. */
     public WritabilityTracker writability() {
         return writability;
     }
 
-    /** The run that was found last; null before the first. */
+    /** The most recently attached server process; null before the first. */
     public @Nullable S server() {
         return server;
     }
 
     /**
-     * The run that was found last, whether it has ended or not.
+     * Returns the most recently attached server process, even if it has exited.
      *
      * @param operation what the caller is about to do, such as "fencing"
-     * @throws EngineException if no run was ever found
+     * @throws EngineException if no process was ever attached
      */
     public S requireKnown(String operation) throws EngineException {
         S current = server;
@@ -238,9 +244,9 @@ public final class ServerMonitor<S> {
     }
 
     /**
-     * The run that commands are for.
+     * Returns the server process that commands are sent to.
      *
-     * @throws EngineException if no run was ever found, or its process has ended
+     * @throws EngineException if no process was ever attached, or it has exited
      */
     public S requireAlive() throws EngineException {
         S current = server;
@@ -255,7 +261,7 @@ public final class ServerMonitor<S> {
         return current;
     }
 
-    /** True if a run is known, and no end of it was seen. Costs no system call. */
+    /** True if a process is attached and no exit has been detected. Makes no system call. */
     public boolean isAlive() {
         WatchedProcess process = process();
         return process != null && process.exitReason() == null;
@@ -266,12 +272,15 @@ public final class ServerMonitor<S> {
         return current == null ? null : probe.process(current);
     }
 
-    /** The newest observation of the present run; null before the first. */
+    /** The latest observation of the current process; null before the first. */
     public @Nullable Observation last() {
         return last;
     }
 
-    /** The newest observation if it shows this instance as running, be it that it refuses clients; otherwise null. A command can't judge that by itself. */
+    /**
+     * The latest observation if it shows this instance as running or rejecting clients; otherwise null. A command
+     * cannot determine that state itself.
+     */
     public @Nullable Observation lastRunning(String instance) {
         Observation previous = last;
         return previous != null

@@ -4,41 +4,42 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.WatchedProcess;
 
 /**
- * An engine's part of a probe: how its server is asked, and what the answer means. {@link ServerMonitor} calls these methods from the probing
- * thread, but for {@link #process}, which any thread may call. Deadlines are by {@link System#nanoTime}.
+ * The engine-specific part of a probe: sends the request and interprets the response. {@link ServerMonitor} calls these
+ * methods on the probe thread, except {@link #process}, which must be thread-safe. Deadlines use
+ * {@link System#nanoTime}.
  *
- * @param <S> what the engine knows of one run of its server
+ * @param <S> the engine's information about one server process
  */
 public interface ServerProbe<S> {
-    /** The process of a run. */
+    /** Returns the server's process. */
     WatchedProcess process(S server);
 
-    /** Connects and logs in where that is needed. After {@link ProbeException#timeout} it is called again, and carries on. */
+    /** Connects and logs in if necessary. After {@link ProbeException#timeout} it is called again and resumes. */
     default void connect(long deadlineNanos) throws ProbeException {}
 
-    /** Sends the question. No other question is outstanding. */
+    /** Sends the request. No other request is outstanding. */
     void send() throws ProbeException;
 
     /**
-     * Waits for the answer, and reads it. After {@link ProbeException#timeout} it is called again for the same question. An engine that finds a
-     * new process, here or in {@link #connect}, calls {@link ServerMonitor#attach}.
+     * Waits for the response and reads it. After {@link ProbeException#timeout} it is called again for the same
+     * request. An engine that detects a new process, here or in {@link #connect}, calls {@link ServerMonitor#attach}.
      */
     Observation read(long deadlineNanos) throws ProbeException;
 
-    /** Gives up the connection and the outstanding question; there may be neither. */
+    /** Closes the connection and discards the outstanding request, if any. */
     void disconnect();
 
-    /** Has the watch over the process check now, so that a death is reported without delay. */
+    /** Triggers an immediate process check, so that an exit is reported without delay. */
     void recheckProcess();
 
     /**
-     * How long ago replication heard the source, in ms; -1 if that isn't known.
+     * The time since the last contact with the replication source, in ms; -1 if unknown.
      *
-     * @param last the newest observation of this run
+     * @param last the latest observation of this process
      */
     long sourceLastSeenMillis(Observation last);
 
-    /** How much longer than usual the server may be silent now, in ms, because the agent's own command holds it up. */
+    /** The current extension of the probe timeout, in ms, because the agent's own command is blocking the server. */
     default long extraTimeoutMillis() {
         return 0;
     }

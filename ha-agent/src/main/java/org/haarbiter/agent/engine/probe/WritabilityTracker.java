@@ -3,8 +3,8 @@ package org.haarbiter.agent.engine.probe;
 import org.haarbiter.agent.engine.EngineException;
 
 /**
- * Knows whether a server is surely closed to writes. A probe's word counts only if no command that opens writes ran beside it.
- * Thread-safe.
+ * Tracks whether a server is known to be fenced. A probe result counts only if no command that enables writes ran
+ * concurrently. Thread-safe.
  */
 public final class WritabilityTracker {
     private int startedCount;
@@ -13,26 +13,29 @@ public final class WritabilityTracker {
 
     WritabilityTracker() {}
 
-    /** Notes that a command begins which may open writes. {@link #endEnablingWrites} must follow, however the command ends. */
+    /**
+     * Records the start of a command that may enable writes. {@link #endEnablingWrites} must follow, regardless of the
+     * outcome.
+     */
     public synchronized void beginEnablingWrites() {
         startedCount++;
         fenced = false;
     }
 
-    /** Notes that the command has ended. */
+    /** Records the end of that command. */
     public synchronized void endEnablingWrites() {
         finishedCount = startedCount;
     }
 
-    /** How many such commands have begun. */
+    /** The number of such commands started so far. */
     public synchronized int generation() {
         return startedCount;
     }
 
     /**
-     * Notes that a command has closed the server, or has found it closed.
+     * Records that a command has fenced the server or found it fenced.
      *
-     * @param startGeneration the {@link #generation} when that command began
+     * @param startGeneration the {@link #generation} when that command started
      */
     public synchronized void markFenced(int startGeneration) {
         fenced |= isUnchangedSince(startGeneration);
@@ -50,15 +53,16 @@ public final class WritabilityTracker {
         fenced = false;
     }
 
-    /** True if this run of the server was seen closed, and no command to open it has begun since. */
+    /** True if this server process was observed fenced, and no command to enable writes has started since. */
     public synchronized boolean isFenced() {
         return fenced;
     }
 
     /**
-     * Comes before the last rung of a fence. Slowness is no reason to kill a server that takes no writes: its fence is asked for again.
+     * Call before a fence escalates to a kill. A slow server that accepts no writes is not killed; the fence is retried
+     * instead.
      *
-     * @param reason the server hasn't obeyed
+     * @param reason why the fence command failed
      * @throws EngineException if the server is {@link #fenced}
      */
     public void throwIfFenced(String reason) throws EngineException {

@@ -1,4 +1,7 @@
-/** The routine that probes a server, for all engines. An engine gives the {@link ServerProbe} and reads the answer. */
+/**
+ * The probe logic shared by all engines. Each engine implements {@link ServerProbe} to send the request and read the
+ * response.
+ */
 @NullMarked
 package org.haarbiter.agent.engine.probe;
 

@@ -14,11 +14,12 @@ import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.ServerVersion;
 
 /**
- * The accounts that clients may use, as digests. Servers don't replicate accounts, so the next primary may lack one or have another
- * password for it. Only members of the group can compare their digests.
+ * Computes digests of the client accounts. Accounts are not replicated, so the next primary may be missing one or have
+ * a different password for it. Only members of the same group can compare their digests.
  *
- * <p>No password can be guessed from a digest. The key is derived from the replicas' password, which all members have, in so many
- * rounds that trying words is slow. And a digest is so short that one of 65,536 passwords fits by chance. One thread.
+ * <p>A digest does not reveal a password. The key is derived from the replication password, which all members have,
+ * with enough rounds to slow down dictionary attacks. A digest is also so short that one in 65,536 passwords matches by
+ * chance. Not thread-safe.
  */
 final class AccountDigests {
     private static final String ALGORITHM = "HmacSHA256";
@@ -30,12 +31,12 @@ final class AccountDigests {
     private byte[] key = SALT;
 
     /**
-     * Digests of the enabled accounts.
+     * Returns the digests of the enabled accounts.
      *
-     * @param aclLines the accounts, each as {@code ACL LIST} has it
-     * @param internalAccounts accounts that no client uses; the default account is never among them
-     * @param version the server's version: another version may write the same account in another way
-     * @param password the password that replicas log in with; empty for none, and then passwords aren't compared
+     * @param aclLines the accounts, in {@code ACL LIST} format
+     * @param internalAccounts accounts that no client uses; the default account is never treated as one
+     * @param version the server's version, since versions may format the same account differently
+     * @param password the replication password; empty for none, in which case passwords are not compared
      */
     ConfigSnapshot digests(List<String> aclLines, List<String> internalAccounts, String version, String password) {
         if (!password.equals(keyPassword)) {
@@ -54,8 +55,8 @@ final class AccountDigests {
     }
 
     /**
-     * An account's rules in a canonical order. The order of categories matters, that of passwords doesn't. Redis 7.0 lists single
-     * commands in another order after each start.
+     * An account's rules in a canonical order. The order of categories matters; that of passwords does not. Redis 7.0
+     * lists individual commands in a different order after each start.
      */
     private static String canonical(List<String> tokens, boolean withPasswords) {
         List<String> passwords =

@@ -5,7 +5,7 @@ import java.util.Locale;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
-/** The rights that the agent's account needs on the server, and no more. */
+/** The minimal ACL rules that the agent's account needs. */
 final class AclRequirements {
     private static final List<String> ACL_RULES = List.of(
             "+ping",
@@ -25,13 +25,14 @@ final class AclRequirements {
             "+acl|dryrun",
             "+acl|list");
 
-    /** The commands that the agent uses, including the one to log in. Each may have another name on the server ({@code rename-command}). */
+    /**
+     * The commands that the agent uses, including for login. Each may be renamed on the server
+     * ({@code rename-command}).
+     */
     static final List<String> COMMANDS = List.of(
             "ACL", "AUTH", "BGSAVE", "CLIENT", "CONFIG", "FAILOVER", "FUNCTION", "INFO", "PING", "REPLICAOF", "SCRIPT");
 
-    /**
-     * Each command in a form that the server refuses without doing anything: one that isn't allowed is refused as NOPERM.
-     */
+    /** Invalid forms of the commands, which have no effect. A command that the ACL denies fails with NOPERM instead. */
     static final List<String[]> NO_OP_COMMANDS = List.<String[]>of(
             new String[] {"REPLICAOF", "127.0.0.1", "no-port"},
             new String[] {"CLIENT", "LIST", "TYPE", "no-type"},
@@ -54,19 +55,19 @@ final class AclRequirements {
     private AclRequirements() {}
 
     /**
-     * True if a switch succeeds without this command. Data that only this server holds isn't saved then, or ending a script takes
-     * killing its server.
+     * True if a switch succeeds without this command. Errant data then cannot be exported, or stopping a script
+     * requires killing the server.
      */
     static boolean isOptional(String... command) {
         return List.of("BGSAVE", "SCRIPT", "FUNCTION", "FAILOVER").contains(command[0]);
     }
 
-    /** True if the answer says that the server doesn't have the command, or has it under another name. */
+    /** True if the response indicates that the command is missing or renamed. */
     static boolean isUnknownCommand(String response) {
         return response.toLowerCase(Locale.ROOT).contains("unknown command");
     }
 
-    /** The problem that a command which the server rejects for the agent stands for. */
+    /** The problem to report when the server rejects one of the agent's commands. */
     static Problem rejectionProblem(String command, String argument, String response, String user) {
         if (isUnknownCommand(response)) {
             return Problem.warning(

@@ -35,7 +35,7 @@ final class AofRollbackDetector {
     /** Pings advance the offset without a write. The record is saved again once they have added this many bytes. */
     private static final long MAX_UNSAVED_BYTES = 512;
 
-    /** With {@code appendfsync everysec}, a power cut can take what was appended in this time. */
+    /** With {@code appendfsync everysec}, a power failure can lose what was appended within this time. */
     private static final long UNFLUSHED_NANOS = 2_000_000_000L;
 
     /** Each rewrite gives the base file the next number. */
@@ -48,9 +48,9 @@ final class AofRollbackDetector {
      *
      * @param position the position that the AOF reaches; empty if the AOF is off or incomplete
      * @param bytes the size of the AOF at that position
-     * @param flushedBytes the part of that size that survives a power cut
+     * @param flushedBytes the part of that size that survives a power failure
      * @param generation the number of the AOF's base file, or {@link #UNKNOWN}
-     * @param prior what is reported about this process's start
+     * @param prior the position before this process started, as reported to the masters
      */
     private record Progress(
             String instance, String position, long bytes, long flushedBytes, long generation, PriorPosition prior) {}
@@ -82,11 +82,11 @@ final class AofRollbackDetector {
     }
 
     /**
-     * Takes a probe of a server that has loaded its data. The first probe after a restart lists the data directory.
+     * Processes a probe of a server that has loaded its data. The first probe after a restart lists the data directory.
      *
      * @param appendfsync the server's setting; null while the AOF does not hold all its data
      * @param caughtUp true if the server has replicated since its start, or has been writable for a while
-     * @param nanos the probe's time, by {@link System#nanoTime}
+     * @param nanos the probe's time, from {@link System#nanoTime}
      */
     synchronized void observe(
             String instance, ServerInfo info, @Nullable String appendfsync, boolean caughtUp, long nanos) {
@@ -139,8 +139,8 @@ final class AofRollbackDetector {
     private static PriorPosition compare(Progress before, long bytes, long generation) {
         boolean known = generation != UNKNOWN && before.generation() != UNKNOWN;
         if (known && generation > before.generation()) {
-            // It was rewritten after the record, so the sizes say nothing. A server that stayed fenced has not
-            // advanced.
+            // The AOF was rewritten after the record, so the sizes are not comparable. A server that stayed fenced has
+            // not advanced.
             return before.prior();
         }
         boolean older = (known && generation < before.generation()) || bytes < before.flushedBytes();
@@ -160,12 +160,15 @@ final class AofRollbackDetector {
                 older || before.prior().rolledBack());
     }
 
-    /** What is known about the start of this server process. */
+    /** The position before this server process started, if known. */
     synchronized PriorPosition prior(String instance) {
         return progress != null && progress.instance().equals(instance) ? progress.prior() : PriorPosition.NONE;
     }
 
-    /** The highest number of a base file in the data directory's subdirectories. A copy of the AOF there has no higher one. */
+    /**
+     * The highest base file number in the data directory's subdirectories. A backup of the AOF there never has a higher
+     * one.
+     */
     private long readGeneration() {
         Path directory = dataDirectory.get();
         long highest = UNKNOWN;

@@ -6,20 +6,23 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The commands that end the connections of all clients but the agent's own. The server goes through all its clients for each
- * command. For 9,000 clients, one command per client took 920 ms, and one per account 190 ms.
+ * Builds the commands that disconnect all clients except the agent. The server scans all its clients for each command:
+ * with 9,000 clients, one command per client took 920 ms, and one per account 190 ms.
  */
 final class ClientKiller {
-    /** The most single connections that {@link #killApplications} closes at once, since the server does nothing else meanwhile. */
+    /**
+     * The maximum number of connections that one {@link #killApplications} call closes, since the server is blocked
+     * meanwhile.
+     */
     private static final int MAX_SINGLE_KILLS = 1_000;
 
     private ClientKiller() {}
 
     /**
-     * The kill commands for these clients.
+     * Returns the kill commands for these clients.
      *
-     * @param clients the answer to {@code CLIENT LIST TYPE normal}
-     * @param agentUser the agent's account: of its connections, only those that aren't the agent's own are ended
+     * @param clients the response to {@code CLIENT LIST TYPE normal}
+     * @param agentUser the agent's account; its connections are killed individually, to spare the agent's own
      * @param ownIds the agent's connections
      * @param currentId the connection that will send the commands
      */
@@ -45,10 +48,12 @@ final class ClientKiller {
     }
 
     /**
-     * The kill commands for applications only. Redis has no administrative sessions, so connections to the Unix socket count as such.
+     * Returns the kill commands for applications only. Redis has no administrative sessions, so Unix socket connections
+     * count as such.
      *
-     * @param clients the answer to {@code CLIENT LIST TYPE normal}
-     * @param replicationUser the replicas' account, whose connections are of type normal during their handshake; null if they have none
+     * @param clients the response to {@code CLIENT LIST TYPE normal}
+     * @param replicationUser the replicas' account, whose connections are of type normal during their handshake; null
+     *     if they have none
      * @param ownIds the agent's connections
      * @param currentId the connection that will send the commands
      */
@@ -61,7 +66,7 @@ final class ClientKiller {
             }
             long id = Long.parseLong(field(client, "id="));
             String user = field(client, " user=");
-            // Applications share the default account with replicas that have no other.
+            // Replicas without their own account share the default account with applications.
             boolean replica = user.equals(replicationUser) && !user.equals("default");
             if (id != currentId
                     && !ownIds.contains(id)
@@ -73,7 +78,7 @@ final class ClientKiller {
         return kills;
     }
 
-    /** A field of a line of {@code CLIENT LIST}; empty where it isn't there. */
+    /** A field of a {@code CLIENT LIST} line; empty if it is absent. */
     static String field(String client, String name) {
         int index = client.indexOf(name);
         if (index < 0) {

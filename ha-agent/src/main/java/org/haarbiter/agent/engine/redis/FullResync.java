@@ -10,13 +10,16 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 
-/** Replaces a server's data by its donor's. The server follows the donor until it has everything, and no source after that. */
+/**
+ * Replaces a server's data with its donor's. The server replicates from the donor until the full resync completes, and
+ * has no source afterwards.
+ */
 final class FullResync {
     private static final long POLL_NANOS = 20_000_000;
     private static final long PROGRESS_INTERVAL_NANOS = 500_000_000;
     private static final long RESPONSE_TIMEOUT_NANOS = 2_000_000_000;
 
-    /** The time to wait for a copy to begin or resume. The server tries again each second. */
+    /** How long to wait for a full resync to start or resume. The server retries every second. */
     private static final long GRACE_NANOS = 6_000_000_000L;
 
     private final RedisSettings settings;
@@ -66,10 +69,10 @@ final class FullResync {
     }
 
     /**
-     * Makes the server follow the donor with a new history, which it begins as a primary. With a history that the donor knows, it would
-     * get only the changes after its position, and keep whatever differs. No client can write at that moment.
+     * Points the server at the donor with a new replication ID, obtained by briefly making it a primary; no client can
+     * write meanwhile. With an ID that the donor knows, a partial resync would keep the diverged data.
      *
-     * @return the new history
+     * @return the new replication ID
      */
     private String startResync(String operation, RedisProcess server, HostPort donor) throws EngineException {
         Credentials account = settings.replication();
@@ -80,7 +83,7 @@ final class FullResync {
         }
         LiveSettings config = LiveSettings.parse(
                 execute(operation, server, LiveSettings.COMMAND).get(0));
-        // First, and alone: where it fails, there must be no primary.
+        // Send this first and separately: if it fails, the server must not become a primary.
         execute(operation, server, minReplicasCommand(LiveSettings.DRAINED, Math.max(1, config.maxLagSeconds())));
         Object infoReply = execute(
                         operation,
@@ -105,9 +108,9 @@ final class FullResync {
     }
 
     /**
-     * Waits until the server has the donor's full copy.
+     * Waits until the full resync completes.
      *
-     * @param formerId the history to which the server's old data belongs
+     * @param formerId the replication ID of the server's old data
      */
     private void awaitResync(
             String operation,
@@ -127,8 +130,8 @@ final class FullResync {
                 throw new EngineException(
                         operation + ": it follows " + info.source() + " now: somebody else has changed it");
             }
-            // Since Redis 8 a child of the donor sends the copy, and finishes it though the donor has died. Only with a
-            // whole copy does the server take over the donor's history.
+            // Since Redis 8, a child process of the donor sends the RDB and finishes even if the donor has died. The
+            // server adopts the donor's replication ID only after a complete transfer.
             boolean replaced = info.link().up() || !info.history().id().equals(formerId);
             if (replaced && !info.syncing() && !info.loading()) {
                 progress.onProgress("the copy is whole", info.link().syncReadBytes(), -1);
@@ -158,10 +161,10 @@ final class FullResync {
     }
 
     /**
-     * Stops following, and says whether anything was lost.
+     * Stops replication, and returns an exception that states whether the data is unchanged.
      *
-     * @param before the server's state before the rebuild; null if its data was incomplete then, too
-     * @param replicationId the history of that data, which only a full copy replaces
+     * @param before the server's state before the rebuild; null if its data was already incomplete
+     * @param replicationId the replication ID of that data, which only a full resync replaces
      */
     private EngineException abort(
             String operation,
@@ -194,7 +197,7 @@ final class FullResync {
         }
     }
 
-    /** Asks for the server's state until it answers: a server that reads a large copy may not answer for a while. */
+    /** Retries INFO until the server responds: a server that is loading a large RDB may not respond for a while. */
     private ServerInfo readInfo(String operation, RedisProcess server) throws EngineException {
         while (true) {
             try {

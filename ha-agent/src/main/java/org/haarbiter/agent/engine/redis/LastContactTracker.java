@@ -4,15 +4,15 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells how long ago the source was heard, by this machine's monotonic clock. The server itself counts whole seconds only. Its
- * offset also grows with each ping of the source, so probes give the time to within the interval between two of them. Confined to
- * one thread, but for {@link #lastSeenMillis}.
+ * Tracks the last contact with the source on the local monotonic clock. Redis reports only whole seconds, but its
+ * offset also grows with each ping from the source, so probes give the time to within one probe interval. Not
+ * thread-safe, except for {@link #lastSeenMillis}.
  */
 final class LastContactTracker {
     private @Nullable HostPort source;
     private long offset;
 
-    /** When the source was heard last; null where it never was. */
+    /** The time of the last contact with the source; null if there was none. */
     private volatile @Nullable Long lastSeenNanos;
 
     void update(ServerInfo info, long nowNanos) {
@@ -29,7 +29,7 @@ final class LastContactTracker {
                 lastSeenNanos = nowNanos;
             } else if (info.link().lastIoSeconds() >= 0
                     && nowNanos - before > (info.link().lastIoSeconds() + 1) * second) {
-                // It was heard though nothing came of it.
+                // The source sent data that did not advance the offset.
                 lastSeenNanos = nowNanos - (info.link().lastIoSeconds() + 1) * second;
             }
         } else if (currentSource != null && info.syncing()) {
@@ -39,7 +39,7 @@ final class LastContactTracker {
         offset = info.history().offset();
     }
 
-    /** How long ago the source was heard, in ms; -1 where it never was. */
+    /** The time since the last contact with the source, in ms; -1 if there was none. */
     long lastSeenMillis(long nowNanos) {
         Long last = lastSeenNanos;
         return last == null ? -1 : (nowNanos - last) / 1_000_000;

@@ -7,13 +7,13 @@ import java.util.Map;
 /**
  * The current values, from {@code CONFIG GET}, of the settings that the engine changes or whose effect it reports.
  *
- * @param minReplicas how many replicas must be attached and within the lag limit for writes to be taken
+ * @param minReplicas how many replicas must be attached and within the lag limit for writes to be accepted
  * @param maxLagSeconds the lag limit; 0 if {@code minReplicas} has no effect
- * @param pingSeconds how often an idle primary tells its replicas that it is there
- * @param stopsOnSaveError true if writes are refused while snapshots fail
+ * @param pingSeconds how often an idle primary pings its replicas
+ * @param stopsOnSaveError true if writes are rejected while snapshots fail
  * @param savePoints when snapshots are taken; empty for never
- * @param appendFsync when an append-only file goes to the disk: always, everysec or no
- * @param noFsyncOnRewrite true if the file isn't flushed while a snapshot is saved or the file is rewritten
+ * @param appendFsync when the append-only file is synced: always, everysec or no
+ * @param noFsyncOnRewrite true if the file is not synced during a snapshot or a rewrite
  */
 record LiveSettings(
         int minReplicas,
@@ -37,14 +37,14 @@ record LiveSettings(
     };
 
     /**
-     * The number of required replicas that drains a primary. No server has so many, so the primary refuses all writes, and goes on
-     * serving replicas.
+     * The {@code min-replicas-to-write} value that drains a primary. No server has this many replicas, so the primary
+     * rejects all writes but keeps serving its replicas.
      */
     static final int DRAINED = 999_999_999;
 
     /**
-     * The ping period of a drained primary, with which no ping comes within an hour. Each ping would make its history longer than that
-     * of the replica that is about to be opened.
+     * The ping period of a drained primary, which suppresses pings for at least an hour. Each ping would advance its
+     * offset beyond that of the replica being promoted.
      */
     static final int NO_PINGS = 2_000_000_000;
 
@@ -66,7 +66,7 @@ record LiveSettings(
         return Integer.parseInt(values.getOrDefault(name, "0"));
     }
 
-    /** The settings in an answer to {@code CONFIG GET}, by name. */
+    /** The settings in a {@code CONFIG GET} response, by name. */
     static Map<String, String> toMap(Object response) {
         Map<String, String> values = new HashMap<>();
         if (response instanceof List<?> pairs) {
@@ -86,7 +86,7 @@ record LiveSettings(
     }
 
     /**
-     * The number of acknowledging replicas that the server requires for writes; 0 if that has no effect, and while the server is
+     * The number of sync replicas that the server requires for writes; 0 if the setting has no effect or the server is
      * drained.
      */
     int requiredAcks() {

@@ -3,16 +3,16 @@ package org.haarbiter.agent.engine.redis;
 import java.util.Set;
 
 /**
- * Finds the writes that wait for the end of a {@code CLIENT PAUSE ... WRITE}, which somebody has given. Most releases don't say that there is
- * one. Stateless.
+ * Detects writes that are blocked by another client's {@code CLIENT PAUSE ... WRITE}. Most Redis versions do not report
+ * a pause. Stateless.
  */
 final class PausedWrites {
-    /** The shortest wait that is reported. Shorter pauses are the business of the client that ordered them. */
+    /** The shortest wait that is reported. Shorter pauses are left to the client that requested them. */
     private static final long MIN_REPORTED_SECONDS = 2;
 
     /**
-     * The write commands that never wait by themselves. Other commands may: those that wait for a list's next element, and searches in
-     * threads of their own.
+     * The write commands that block only during a pause. Other commands may block anyway, such as blocking list pops
+     * and searches on background threads.
      */
     private static final Set<String> WRITES = Set.of(
             "append",
@@ -65,9 +65,9 @@ final class PausedWrites {
     private PausedWrites() {}
 
     /**
-     * The time for which the oldest paused write has waited.
+     * Returns how long the oldest paused write has waited.
      *
-     * @param clients the answer to {@code CLIENT LIST TYPE normal}
+     * @param clients the response to {@code CLIENT LIST TYPE normal}
      * @return the time in s; 0 if no write has waited for 2 s
      */
     static long maxWaitSeconds(String clients) {

@@ -14,27 +14,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Estimates the writes that a restart can have cost the server. An append-only file holds all acknowledged writes only if it was
- * written to the end, which the restarted server can't tell. So the agent notes that while the server runs, in a file, since a power
- * cut restarts both.
+ * Estimates how many writes a restart may have lost. An append-only file has all acknowledged writes only if it was
+ * complete, which the restarted server cannot determine. The agent therefore records that while the server runs, and
+ * persists it because a power failure restarts both.
  */
 final class PersistenceLossEstimator {
     private static final Logger LOG = LoggerFactory.getLogger(PersistenceLossEstimator.class);
 
-    /** The most time lost with {@code everysec}: a slow flush holds the next write back for up to two seconds. */
+    /** The maximum loss with {@code everysec}: a slow fsync delays the next write by up to two seconds. */
     private static final long EVERY_SECOND_MILLIS = 2_000;
 
-    /** A restarted server that is open for longer than this counts as accepted as it is: an agent would have closed it sooner. */
+    /**
+     * If a restarted server stays writable for longer than this, its data counts as accepted: an agent would have
+     * fenced it sooner.
+     */
     private static final long ACCEPTED_NANOS = 5_000_000_000L;
 
     private static final String NO_AOF = "nothing";
 
     /**
-     * The note about one run of the server.
+     * The recorded state of one server process.
      *
-     * @param lostMillis the cost of this run's start, as {@link org.haarbiter.common.model.Eligibility#lostMillis}
-     * @param fsyncPolicy {@code appendfsync}, while the append-only file holds everything; else {@link #NO_AOF}
-     * @param caughtUp true if the server has followed a source or taken writes since its start: the loss is made good, or accepted
+     * @param lostMillis the loss at this process's start, as {@link org.haarbiter.common.model.Eligibility#lostMillis}
+     * @param fsyncPolicy {@code appendfsync} while the append-only file is complete; otherwise {@link #NO_AOF}
+     * @param caughtUp true if the server has replicated or been writable since its start, so the loss is repaired or
+     *     accepted
      */
     private record State(String instance, long lostMillis, String fsyncPolicy, boolean caughtUp) {}
 
@@ -44,7 +48,9 @@ final class PersistenceLossEstimator {
     private volatile @Nullable State state;
     private @Nullable State saved;
 
-    /** The run of the server that takes writes, and since when: {@link System#nanoTime}. */
+    /**
+     * The writable server process; {@code writableSinceNanos} is when it became writable, from {@link System#nanoTime}.
+     */
     private String writableInstance = "";
 
     private long writableSinceNanos;
@@ -73,17 +79,17 @@ final class PersistenceLossEstimator {
         } catch (NoSuchFileException e) {
             return null;
         } catch (IOException | NumberFormatException e) {
-            // Not knowing is safe: then a person may be asked.
+            // An unknown state is safe: at worst an operator has to decide.
             LOG.warn("{} can't be read, so it isn't known what a restart costs the server: {}", file, e.toString());
             return null;
         }
     }
 
     /**
-     * Takes in a probe of the server.
+     * Processes a probe of the server.
      *
-     * @param nanos the probe's time, by {@link System#nanoTime}
-     * @return {@link org.haarbiter.common.model.Eligibility#lostMillis} of this run of the server
+     * @param nanos the probe's time, from {@link System#nanoTime}
+     * @return {@link org.haarbiter.common.model.Eligibility#lostMillis} of this server process
      */
     synchronized long update(String instance, ServerInfo info, @Nullable LiveSettings config, long nanos) {
         State before = state;
@@ -95,7 +101,7 @@ final class PersistenceLossEstimator {
         boolean wasAofComplete = before != null && !before.fsyncPolicy().equals(NO_AOF);
         boolean unflushed = config.noFsyncOnRewrite()
                 && (info.persistence().saving() || info.persistence().aofRewriting());
-        // While the file is written anew after a copy, or since it was switched on, the one on the disk is an old one.
+        // While the AOF is rewritten after a full resync or after being enabled, the file on disk is stale.
         boolean aofComplete = info.persistence().aofEnabled()
                 && !info.persistence().aofFailed()
                 && !info.syncing()
@@ -126,14 +132,20 @@ final class PersistenceLossEstimator {
         return rollbackDetector.prior(instance);
     }
 
-    /** True if the saved note has come to promise too much since the last call. It must be saved soon: a power cut may be next. */
+    /**
+     * True if the saved state has come to overstate durability since the last call. It must then be saved soon, before
+     * a power failure.
+     */
     synchronized boolean pollSaveUrgent() {
         boolean wasUrgent = saveUrgent;
         saveUrgent = false;
         return wasUrgent;
     }
 
-    /** The time that a restart has cost. If the server was restarted again before it had caught up, both restarts count. */
+    /**
+     * The time span of writes lost in a restart. If the server restarted again before it caught up, both restarts
+     * count.
+     */
     private static long estimateLoss(State before, ServerInfo restarted) {
         long earlier = before.caughtUp() ? 0 : before.lostMillis();
         long latest = estimateLoss(before.fsyncPolicy(), restarted);
@@ -141,8 +153,8 @@ final class PersistenceLossEstimator {
     }
 
     private static long estimateLoss(String fsyncPolicy, ServerInfo restarted) {
-        // Where nothing was there to be read, nothing was kept, whatever the settings say.
-        // What failed while the file was read isn't there either.
+        // If no data was loaded, none was persisted, regardless of the settings. Commands that failed during loading
+        // are lost too.
         if (!restarted.persistence().aofEnabled()
                 || restarted.memory().keys() == 0
                 || restarted.link().failedCommands() > 0) {
@@ -155,7 +167,7 @@ final class PersistenceLossEstimator {
         };
     }
 
-    /** Saves the note if it has changed. Call it on a thread that may wait for the disk. */
+    /** Saves the state if it has changed. May block on the disk. */
     void save() {
         rollbackDetector.save();
         State current = state;

@@ -24,8 +24,8 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Saves all data of a former primary as a snapshot. Redis keeps no log by which the surplus could be told from the rest. A small
- * text beside the file says what it is.
+ * Exports all data of a former primary as an RDB snapshot, because Redis keeps no log that identifies the errant
+ * writes. A text file next to the snapshot describes it.
  */
 final class RdbExporter {
     private static final String OPERATION = "saving what only this server holds";
@@ -58,7 +58,7 @@ final class RdbExporter {
         if (errantTransactions.isEmpty()) {
             return null;
         }
-        // The same for the same surplus: the primary may have gone on meanwhile, but never has this.
+        // The name is stable for the same errant data: the primary may advance meanwhile, but never receives this data.
         String name = "errant-" + settings.address().toString().replaceAll("[^0-9A-Za-z.]", "-") + "-"
                 + info.history()
                         .id()
@@ -73,7 +73,8 @@ final class RdbExporter {
                 Files.createDirectories(directory, OWNER_DIRECTORY);
                 Files.deleteIfExists(partFile);
                 Files.createFile(partFile, OWNER_FILE);
-                // Redis has made it anew: a link there is somebody else's, to a file that the server may not read.
+                // Redis has just recreated the file, so a link there was planted, possibly to a file that the server
+                // may not read.
                 try (InputStream content = Files.newInputStream(snapshot, LinkOption.NOFOLLOW_LINKS)) {
                     Files.copy(content, partFile, StandardCopyOption.REPLACE_EXISTING);
                 }
@@ -122,7 +123,7 @@ final class RdbExporter {
         }
     }
 
-    /** Makes the server write a new snapshot file: a snapshot that was under way may have begun earlier. */
+    /** Makes the server write a new snapshot, since one already in progress may have started too early. */
     private Path snapshot(RedisProcess server, long deadline) throws EngineException {
         try {
             awaitSaved(server, deadline);

@@ -6,8 +6,8 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection that is kept open for one purpose, since a full server refuses new ones. It is opened anew when it was lost or the
- * server was restarted. Any thread may use it, one at a time, each within its own deadline.
+ * A dedicated connection that stays open, since a server at its connection limit rejects new ones. Reconnects after a
+ * connection loss or a server restart. Thread-safe: callers use it one at a time, each within its own deadline.
  */
 final class ReconnectingRedisConnection implements AutoCloseable {
     private static final List<String[]> INFO_SERVER = List.<String[]>of(new String[] {"INFO", "server"});
@@ -32,14 +32,14 @@ final class ReconnectingRedisConnection implements AutoCloseable {
         return withConnection(server, deadlineNanos, active -> active.run(deadlineNanos, List.of(commands)));
     }
 
-    /** Runs commands; errors are among the answers. */
+    /** Runs commands; errors are returned among the replies. */
     List<Object> exchange(RedisProcess server, long deadlineNanos, String[]... commands) throws RedisException {
         return withConnection(server, deadlineNanos, active -> active.exchange(deadlineNanos, List.of(commands)));
     }
 
     /**
-     * Runs the work on the connection. Repeats the work if the connection was lost while the process lives, as by somebody's CLIENT
-     * KILL.
+     * Runs the callback on the connection. Retries once if the connection was lost while the process is alive, for
+     * example by a CLIENT KILL.
      */
     <T> T withConnection(RedisProcess server, long deadlineNanos, Callback<T> callback) throws RedisException {
         try {
@@ -86,7 +86,10 @@ final class ReconnectingRedisConnection implements AutoCloseable {
         }
     }
 
-    /** Opens the connection if it isn't open, and checks that it answers. Does nothing while the connection is in use. */
+    /**
+     * Opens the connection if necessary, and checks that the server responds. Does nothing while the connection is in
+     * use.
+     */
     void keepAlive(RedisProcess server, long deadlineNanos) throws RedisException {
         if (lock.tryLock()) {
             try {
@@ -108,8 +111,7 @@ final class ReconnectingRedisConnection implements AutoCloseable {
         disconnect();
         RedisConnection fresh = connections.open(deadlineNanos);
         try {
-            // A server that is busy with a script tells nobody who it is; whoever commands it has to go on all the
-            // same.
+            // A server that is busy with a script does not report its run ID, but the command must proceed anyway.
             Object reply = fresh.exchange(deadlineNanos, INFO_SERVER).get(0);
             if (reply instanceof byte[] info
                     && !server.runId().isEmpty()

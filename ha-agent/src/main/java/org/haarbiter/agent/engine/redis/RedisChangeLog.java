@@ -9,8 +9,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs every change that the agent makes on its server. Lines are written shortly afterwards, because writing one takes as long as the
- * command, and a failover waits for the command. Thread-safe.
+ * Logs every change that the agent makes on its server. Logging is deferred briefly, because writing a line takes as
+ * long as the command, and a failover waits for the command. Thread-safe.
  */
 final class RedisChangeLog {
     private static final Logger LOG = LoggerFactory.getLogger(RedisChangeLog.class);
@@ -53,7 +53,7 @@ final class RedisChangeLog {
         pending.add(new Change(description, System.nanoTime()));
     }
 
-    /** Writes the changes for which no failover waits any more. */
+    /** Logs the changes that are old enough not to delay a failover. */
     void writeDue() {
         write(DELAY_NANOS);
     }

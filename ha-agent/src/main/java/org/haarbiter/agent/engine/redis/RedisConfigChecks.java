@@ -23,15 +23,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Looks for settings that make the arbiter's promises void; says what to do. Changes nothing. */
+/** Detects settings that void the arbiter's guarantees, and suggests remedies. Changes nothing. */
 final class RedisConfigChecks {
     private static final Logger LOG = LoggerFactory.getLogger(RedisConfigChecks.class);
 
     private static final long MIN_BACKLOG_BYTES = 16L << 20;
 
     /**
-     * The setting with a list of output limits, of which the clients' comes first. Operators raise the replicas' limit on a single
-     * server, for a copy.
+     * A list of output buffer limits, of which only the first, for normal clients, is compared. Operators raise the
+     * replica limit on a single server for a full resync.
      */
     private static final String OUTPUT_LIMIT = "client-output-buffer-limit";
 
@@ -64,7 +64,7 @@ final class RedisConfigChecks {
         ConfigSnapshot.DATABASES
     };
 
-    /** The settings that members should have alike; those that the server has are reported. */
+    /** The settings that should match across members; those that the server has are reported. */
     private static final List<String> SHARED_SETTINGS = List.of(
             "notify-keyspace-events",
             ConfigSnapshot.DATABASES,
@@ -81,13 +81,13 @@ final class RedisConfigChecks {
 
     private static final String[] ACL_LIST = {"ACL", "LIST"};
 
-    /** The command that lists the loaded modules. Any account that may use INFO may ask for this section. */
+    /** Lists the loaded modules. Any account that may use INFO may request this section. */
     private static final String[] INFO_MODULES = {"INFO", "modules"};
 
-    /** The modules that are part of Valkey 9 and Redis 8: nobody can load them into an older server, or needs to. */
+    /** The modules built into Valkey 9 and Redis 8, which an older server neither can nor needs to load. */
     private static final List<String> BUILT_IN_MODULES = List.of("lua", "vectorset");
 
-    /** The command that lists the subscribers. A Sentinel has such a connection to each server that it watches. */
+    /** Lists the subscribers. A Sentinel has a pub/sub connection to each server that it monitors. */
     private static final String[] LIST_SUBSCRIBERS = {"CLIENT", "LIST", "TYPE", "pubsub"};
 
     private static final Pattern SENTINEL = Pattern.compile("addr=(\\S+):\\d+ .*name=sentinel-\\w+-pubsub");
@@ -95,11 +95,11 @@ final class RedisConfigChecks {
     private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\r]+)");
 
     /**
-     * The findings of the checks.
+     * The result of the checks.
      *
-     * @param blockers the faults that would make a promotion or a fence fail
-     * @param readConfigSnapshot the values that members should have alike
-     * @param promoteLast true if any other member that could take over is better
+     * @param blockers the problems that would make a promotion or a fence fail
+     * @param readConfigSnapshot the values that should match across members
+     * @param promoteLast true if any other eligible member is preferable
      * @param failures each check that could not run, as "subject: error"
      */
     record Result(
@@ -110,7 +110,7 @@ final class RedisConfigChecks {
             List<String> failures) {
         static final Result EMPTY = new Result(List.of(), List.of(), ConfigSnapshot.UNKNOWN, false, List.of());
 
-        /** These findings together with the earlier ones, which an incomplete run cannot have disproved. */
+        /** Merges this result with the earlier one, whose problems an incomplete run cannot have disproved. */
         Result mergeWith(Result earlier) {
             return new Result(
                     union(problems, earlier.problems),
@@ -160,9 +160,9 @@ final class RedisConfigChecks {
     }
 
     /**
-     * Runs the checks once, on connections of their own. A check that fails does not affect the others.
+     * Runs the checks once, on dedicated connections. A check that fails does not affect the others.
      *
-     * @param timeoutNanos the time for all checks together
+     * @param timeoutNanos the total timeout for all checks
      */
     Result run(long timeoutNanos) {
         long deadlineNanos = System.nanoTime() + timeoutNanos;
@@ -274,7 +274,7 @@ final class RedisConfigChecks {
         }
     }
 
-    /** The setup that clients rely on and that isn't replicated. */
+    /** Reads the configuration that clients rely on and that is not replicated. */
     private ConfigSnapshot readConfigSnapshot(
             ServerInfo info,
             Map<String, String> config,
@@ -354,8 +354,8 @@ final class RedisConfigChecks {
     }
 
     /**
-     * Checks that the configuration file has the line that starts the server fenced. Without it the server opens at each restart, and if
-     * it comes back empty its replicas are emptied.
+     * Checks that the configuration file makes the server start fenced. Otherwise it is writable after each restart,
+     * and if it restarts empty, its replicas are emptied too.
      */
     private @Nullable RedisConfigFile checkStartsFenced(String file, List<Problem> found) {
         String directive = "'replicaof 127.0.0.1 1'";
@@ -401,8 +401,8 @@ final class RedisConfigChecks {
     }
 
     /**
-     * True if the server can't write into its directory. It then has no snapshots, and refuses clients' writes after the first one
-     * fails.
+     * True if the server cannot write to its directory. It then cannot save snapshots, and rejects client writes after
+     * the first one fails.
      */
     private boolean checkDirectoryUnwritable(List<Problem> found) {
         if (directory.isEmpty()) {
@@ -491,7 +491,10 @@ final class RedisConfigChecks {
         return Long.parseLong(config.getOrDefault(name, "0"));
     }
 
-    /** Reports a missing replication account on a server that requires a login: replicas can't do anything there without one. */
+    /**
+     * Reports a missing replication account on a server that requires authentication, where replication would fail
+     * without one.
+     */
     private void checkReplicationAuth(Map<String, String> config, List<Problem> found, long deadlineNanos)
             throws RedisException {
         if (settings.replication() != null
@@ -515,8 +518,8 @@ final class RedisConfigChecks {
     }
 
     /**
-     * Checks that the replicas' account may copy from this server. Accounts aren't replicated, so it may lack a right here that it has
-     * at the present primary.
+     * Checks that the replication account may replicate from this server. Accounts are not replicated, so its ACL here
+     * may differ from that on the current primary.
      */
     private void checkReplicationAcl(
             RedisConnection connection, Map<String, String> config, List<Problem> found, long deadlineNanos)
@@ -557,7 +560,7 @@ final class RedisConfigChecks {
         List<Object> replies = dryRun(connection, user, commands, deadlineNanos);
         List<String[]> denied = new ArrayList<>();
         for (int i = 0; i < replies.size(); i++) {
-            // An error says only that the agent's account may not ask, or that there is no such account.
+            // An error means only that the agent may not run ACL DRYRUN, or that the account does not exist.
             if (replies.get(i) instanceof byte[]
                     && RedisConnection.text(replies.get(i)).contains("no permissions")) {
                 denied.add(commands.get(i));
@@ -566,7 +569,7 @@ final class RedisConfigChecks {
         return denied;
     }
 
-    /** Checks each of the agent's commands before it is needed: without most of them a promotion or a fence would fail. */
+    /** Checks each of the agent's commands in advance, since a promotion or a fence needs most of them. */
     private void checkAgentAcl(
             RedisConnection connection, List<Problem> found, List<Problem> blockers, long deadlineNanos)
             throws RedisException {

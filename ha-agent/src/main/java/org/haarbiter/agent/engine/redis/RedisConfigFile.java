@@ -12,12 +12,12 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerVersion;
 import org.jspecify.annotations.Nullable;
 
-/** The settings that a Redis server starts with, from its configuration file and the files that it includes. One thread. */
+/** The settings that a Redis server starts with, from its configuration file and included files. Not thread-safe. */
 final class RedisConfigFile {
-    /** The greatest depth of included files. */
+    /** The maximum include depth. */
     private static final int MAX_INCLUDE_DEPTH = 5;
 
-    /** The rights of the account {@code default}, unless a file says otherwise. */
+    /** The ACL of the {@code default} account, unless a file overrides it. */
     private static final String ALL_PERMISSIONS = "~* &* +@all";
 
     private final Path file;
@@ -28,10 +28,10 @@ final class RedisConfigFile {
     private boolean writableReplica;
     private @Nullable Path aclFile;
 
-    /** Why the file of accounts can't be read; null where it could, or there is none. */
+    /** Why the ACL file cannot be read; null if it was read or there is none. */
     private @Nullable IOException aclFileError;
 
-    /** Reads the configuration file, the files that it includes, and the file of accounts. */
+    /** Reads the configuration file, its included files, and the ACL file. */
     RedisConfigFile(Path file) throws IOException {
         this.file = file;
         read(file, MAX_INCLUDE_DEPTH);
@@ -40,7 +40,7 @@ final class RedisConfigFile {
             try {
                 read(aclPath, 0);
             } catch (IOException e) {
-                // The rest is known all the same.
+                // The other settings are still usable.
                 aclFileError = e;
             }
         }
@@ -71,19 +71,19 @@ final class RedisConfigFile {
                     }
                 }
                 default -> {
-                    // None of our business.
+                    // Other directives are irrelevant.
                 }
             }
         }
     }
 
-    /** The last {@code replicaof}; null where there is none. */
+    /** The last {@code replicaof} directive; null if there is none. */
     @Nullable
     String replicaOf() {
         return replicaOf;
     }
 
-    /** True if, after a restart, the server takes clients' writes even as a replica or while fenced. */
+    /** True if, after a restart, the server accepts client writes even as a replica or while fenced. */
     boolean writableReplica() {
         return writableReplica;
     }
@@ -93,7 +93,7 @@ final class RedisConfigFile {
      *
      * @param version the server's version
      * @param liveAppendonly the server's {@code appendonly}; empty if unknown
-     * @param aclLines the server's accounts, as {@code ACL LIST} has them
+     * @param aclLines the server's accounts, in {@code ACL LIST} format
      */
     void checkRestartLoss(String version, String liveAppendonly, List<String> aclLines, List<Problem> found) {
         if (!liveAppendonly.isEmpty() && !liveAppendonly.equals(appendonly)) {
@@ -140,8 +140,8 @@ final class RedisConfigFile {
     }
 
     /**
-     * True if this version reads the transactions of its append-only file as the default account. Valkey 9.1.2 reads them without
-     * checking rights.
+     * True if this version replays the transactions in its append-only file as the default account. Valkey 9.1.2
+     * replays them without ACL checks.
      */
     private static boolean replaysAofAsDefaultUser(String version) {
         return ServerVersion.of(version).compareTo(new ServerVersion(9, 1)) < 0 || version.matches("9\\.1\\.[01]\\b.*");

@@ -13,15 +13,15 @@ import redis.clients.jedis.Connection;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** One connection to the server. Commands are sent together and answered in their order. One thread at a time. */
+/** One connection to the server. Commands are pipelined, and replies arrive in order. Not thread-safe. */
 final class RedisConnection implements AutoCloseable {
-    /** The command that aborts a switch that somebody has begun by Redis' own means. */
+    /** Aborts a Redis {@code FAILOVER} started by another client. */
     static final String[] FAILOVER_ABORT = {"FAILOVER", "ABORT"};
 
-    /** The command that lists, one on each line, the clients that aren't replicas and listen to no channel. */
+    /** Lists the clients that are neither replicas nor subscribers, one per line. */
     static final String[] CLIENT_LIST = {"CLIENT", "LIST", "TYPE", "normal"};
 
-    /** How often a wait beyond its deadline checks the remaining time, which may be withdrawn. */
+    /** How often a wait past its deadline rechecks the grace period, which may be withdrawn. */
     private static final long RECHECK_NANOS = 50_000_000;
 
     private final RedisConnections connections;
@@ -29,13 +29,15 @@ final class RedisConnection implements AutoCloseable {
     private final JedisConnection jedis;
     private final List<Object> responses = new ArrayList<>();
 
-    /** The commands that were sent and are not answered yet, oldest first. */
+    /** The commands that are awaiting a reply, oldest first. */
     private final ArrayDeque<String[]> outstanding = new ArrayDeque<>();
 
     private boolean ready;
     private long id = -1;
 
-    /** A Jedis connection that is opened only once. Jedis would reopen a lost connection by itself, without logging in. */
+    /**
+     * A Jedis connection that is opened only once. Jedis would otherwise reconnect automatically, without logging in.
+     */
     private static final class JedisConnection extends Connection {
         JedisConnection(ResumableSocket socket) {
             super(oneShotFactory(socket));
@@ -62,12 +64,12 @@ final class RedisConnection implements AutoCloseable {
         this.jedis = new JedisConnection(socket);
     }
 
-    /** {@link #login} has succeeded. */
+    /** True once {@link #login} has succeeded. */
     boolean isReady() {
         return ready;
     }
 
-    /** When the server's certificate ends; null without TLS. */
+    /** When the server's certificate expires; null without TLS. */
     @Nullable
     Instant certificateExpiry() throws RedisException {
         try {
@@ -77,7 +79,7 @@ final class RedisConnection implements AutoCloseable {
         }
     }
 
-    /** The connection's number on the server. */
+    /** The connection's client ID on the server. */
     long id() {
         return id;
     }
@@ -87,9 +89,10 @@ final class RedisConnection implements AutoCloseable {
     }
 
     /**
-     * Logs in, or resumes a login that was given up earlier.
+     * Logs in, or resumes a login that timed out earlier.
      *
-     * @throws RedisException REJECTED if the server rejects the account: the connection would go on as the default user, so it is of no use
+     * @throws RedisException REJECTED if the server rejects the account; the connection is then unusable, since it
+     *     would continue as the default user
      */
     void login(long deadlineNanos) throws RedisException {
         if (!hasOutstanding()) {
@@ -107,7 +110,7 @@ final class RedisConnection implements AutoCloseable {
             throw e;
         }
         check(replies.get(0));
-        // A server that is busy with a script doesn't say it.
+        // A server that is busy with a script does not return the ID.
         if (replies.get(1) instanceof Long number) {
             id = number;
             connections.onOpened(id);
@@ -115,7 +118,7 @@ final class RedisConnection implements AutoCloseable {
         ready = true;
     }
 
-    /** Sends commands behind what is outstanding. */
+    /** Sends commands without waiting for outstanding replies. */
     void send(List<String[]> commands) throws RedisException {
         try {
             for (String[] command : commands) {
@@ -128,7 +131,7 @@ final class RedisConnection implements AutoCloseable {
             }
             jedis.flushOutput();
         } catch (JedisDataException e) {
-            // What a server that turns a connection away says before it closes it.
+            // The error that a server sends before it closes a rejected connection.
             throw RedisException.rejected(e);
         } catch (JedisConnectionException e) {
             throw connectionLost(e);
@@ -138,9 +141,9 @@ final class RedisConnection implements AutoCloseable {
     }
 
     /**
-     * Waits for all that is outstanding; may be given up and tried again.
+     * Waits for all outstanding replies. May be called again after a timeout.
      *
-     * @return the answers in order; an error among them is a {@link JedisDataException}
+     * @return the replies in order; an error reply is a {@link JedisDataException}
      */
     List<Object> await(long deadlineNanos) throws RedisException {
         return await(deadlineNanos, GracePeriod.NONE);
@@ -164,7 +167,7 @@ final class RedisConnection implements AutoCloseable {
             } catch (IOException e) {
                 throw RedisException.lost(String.valueOf(e.getMessage()));
             } catch (IllegalArgumentException | IndexOutOfBoundsException | ClassCastException e) {
-                // Jedis believes that a Redis server is there.
+                // Jedis does not validate replies from a peer that is not Redis.
                 throw RedisException.lost("the server's answer can't be read: " + e);
             }
             String[] command = outstanding.removeFirst();
@@ -187,16 +190,16 @@ final class RedisConnection implements AutoCloseable {
     }
 
     /**
-     * Waits for outstanding answers, then sends commands and waits for their answers, errors among them. Aborts somebody's
-     * {@code FAILOVER} that keeps the server from obeying: it goes on for ever if its target can't be reached.
+     * Waits for outstanding replies, then sends commands and returns their replies, including errors. Aborts another
+     * client's {@code FAILOVER} that blocks the commands, since it never ends if its target is unreachable.
      */
     List<Object> exchange(long deadlineNanos, List<String[]> commands) throws RedisException {
         return exchange(deadlineNanos, GracePeriod.NONE, commands);
     }
 
     /**
-     * The same, but waits beyond the deadline while patience is left. A caller that retried instead would discard each late response, and
-     * never see a slow server comply.
+     * Like the two-argument overload, but waits past the deadline while grace time remains. A caller that retried
+     * instead would discard each late response, and never see a slow server comply.
      */
     List<Object> exchange(long deadlineNanos, GracePeriod gracePeriod, List<String[]> commands) throws RedisException {
         if (hasOutstanding()) {
@@ -218,7 +221,10 @@ final class RedisConnection implements AutoCloseable {
         return await(deadlineNanos, gracePeriod);
     }
 
-    /** Sends commands and returns their answers, errors among them. Unlike {@link #exchange}, it never aborts a {@code FAILOVER}. */
+    /**
+     * Sends commands and returns their replies, including errors. Unlike {@link #exchange}, never aborts a
+     * {@code FAILOVER}.
+     */
     List<Object> query(long deadlineNanos, List<String[]> commands) throws RedisException {
         if (hasOutstanding()) {
             await(deadlineNanos);
@@ -227,7 +233,7 @@ final class RedisConnection implements AutoCloseable {
         return await(deadlineNanos);
     }
 
-    /** As {@link #exchange}; the first error is thrown. */
+    /** Like {@link #exchange}, but throws the first error. */
     List<Object> run(long deadlineNanos, List<String[]> commands) throws RedisException {
         List<Object> replies = exchange(deadlineNanos, commands);
         for (Object reply : replies) {
@@ -242,7 +248,7 @@ final class RedisConnection implements AutoCloseable {
         }
     }
 
-    /** The text of an answer, or the message of an error. */
+    /** The text of a reply, or the message of an error. */
     static String text(Object response) {
         if (response instanceof byte[] bytes) {
             return new String(bytes, StandardCharsets.UTF_8);

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Opens the agent's connections, and knows which of the server's clients they are. Threads: any. */
+/** Opens the agent's connections, and tracks their client IDs on the server. Thread-safe. */
 final class RedisConnections {
     private static final Logger LOG = LoggerFactory.getLogger(RedisConnections.class);
 
@@ -22,9 +22,9 @@ final class RedisConnections {
     private final Set<Long> ownIds = ConcurrentHashMap.newKeySet();
 
     /**
-     * Loads the TLS files, if the settings name any.
+     * Loads the TLS files, if any are configured.
      *
-     * @throws org.haarbiter.common.settings.SettingsException if the TLS files can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the TLS files cannot be used
      */
     RedisConnections(RedisSettings settings) {
         this.settings = settings;
@@ -32,7 +32,7 @@ final class RedisConnections {
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
     }
 
-    /** Connects, and doesn't log in yet. */
+    /** Connects without logging in. */
     RedisConnection connect(long deadlineNanos) throws IOException {
         TlsSettings tlsSettings = settings.tls();
         SSLContext context = null;
@@ -118,7 +118,7 @@ final class RedisConnections {
         ownIds.remove(id);
     }
 
-    /** The agent's own connections among the server's clients. */
+    /** The client IDs of the agent's own connections. */
     List<Long> ownIds() {
         return List.copyOf(ownIds);
     }

@@ -12,11 +12,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tries another server of the group as a replica here would: whether it is there, and takes the account that replicas log in with. */
+/**
+ * Connects to another server of the group as the local replica would, to check that it is reachable and accepts the
+ * replication account.
+ */
 final class RedisConnectivityCheck {
     private static final Logger LOG = LoggerFactory.getLogger(RedisConnectivityCheck.class);
 
-    /** The errors that pass by themselves: the other server is starting, is busy with a script, or has no source itself. */
+    /** Transient errors: the other server is starting, is busy with a script, or has no source itself. */
     private static final Set<String> TRANSIENT_ERRORS = Set.of("LOADING", "BUSY", "MASTERDOWN", "NOPERM");
 
     private static final String PROTECTED_MODE_MESSAGE =
@@ -34,7 +37,7 @@ final class RedisConnectivityCheck {
         this.deadline = deadlineNanos;
     }
 
-    /** The login of replicas here; an empty user means the default account. */
+    /** The local replication credentials; an empty user means the default account. */
     private record Account(String user, String password, boolean tls) {
         String name() {
             return user.isEmpty() ? "default" : user;
@@ -42,9 +45,9 @@ final class RedisConnectivityCheck {
     }
 
     /**
-     * The reason why a replica couldn't follow that server; null if it could, as far as can be told from here.
+     * Returns why replication from that server would fail; null if no problem can be detected from here.
      *
-     * @param ownRunId the run id of the server process beside this agent
+     * @param ownRunId the run ID of the local server process
      */
     @Nullable
     ConnectivityFailure run(String ownRunId) {
@@ -88,7 +91,7 @@ final class RedisConnectivityCheck {
                             : new String[] {"AUTH", account.user(), account.password()});
         }
         commands.add(new String[] {"PING"});
-        // Harmless without the PSYNC that comes behind it, which would begin a copy and so can't be tried from here.
+        // Harmless without the PSYNC that normally follows, which cannot be tested because it would start a resync.
         commands.add(new String[] {"REPLCONF", "capa", "eof"});
         commands.add(new String[] {"INFO", "server"});
         List<Object> replies = connection.exchange(deadline, commands);

@@ -28,14 +28,18 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine for Redis 7.0 and newer, and Valkey. The server must be configured to start as a replica of nobody ({@code replicaof
- * 127.0.0.1 1}): a primary that comes back empty would otherwise empty its replicas.
+ * The engine for Redis 7.0 and newer, and Valkey. The server must be configured to start as a replica of a dummy
+ * address ({@code replicaof 127.0.0.1 1}): a primary that restarts empty would otherwise empty its replicas.
  *
- * <p>Redis acknowledges a write before any replica has it, so what the replicas lack of a dead primary's writes is lost. A fenced
- * server is a replica of {@code 127.0.0.1 1}, keeps its data and its history, and refuses writes; its own replicas stay attached.
+ * <p>Redis acknowledges a write before any replica has it, so a dead primary's unreplicated writes are lost. A fenced
+ * server is a replica of {@code 127.0.0.1 1}, keeps its data and its replication history, and rejects writes; its own
+ * replicas stay attached.
  */
 public final class RedisEngine implements Engine {
-    /** Redis' traits: a restart loses everything without a file, and with one the writes after the last snapshot or the last second. */
+    /**
+     * A restart loses all data without persistence, and otherwise the writes since the last snapshot or of the last
+     * second.
+     */
     private static final EngineCapabilities CAPABILITIES =
             new EngineCapabilities("redis", PositionKind.REPLICATION_OFFSET, false);
 
@@ -51,13 +55,13 @@ public final class RedisEngine implements Engine {
     private final RedisProbe probe;
     private final RedisOperations operations;
 
-    /** A rebuild is under way in this process. */
+    /** True while this process is running a rebuild. */
     private final AtomicBoolean rebuilding = new AtomicBoolean();
 
     /**
-     * Starts watching; the server may come later.
+     * Starts monitoring; the server need not be running yet.
      *
-     * @throws org.haarbiter.common.settings.SettingsException where the TLS files can't be used
+     * @throws org.haarbiter.common.settings.SettingsException if the TLS files cannot be used
      */
     public RedisEngine(RedisSettings settings) {
         this.settings = settings;
@@ -99,7 +103,7 @@ public final class RedisEngine implements Engine {
         if (settings.dataDirectory() != null || server == null) {
             return settings.dataDirectory();
         }
-        // The server's dir setting is its working directory. This path also leads into a container.
+        // The server's dir setting is its working directory. This path also works for a server in a container.
         Path workingDirectory = Path.of("/proc/" + server.process().pid() + "/cwd");
         try {
             Files.readSymbolicLink(workingDirectory);
@@ -110,7 +114,7 @@ public final class RedisEngine implements Engine {
         }
     }
 
-    // Death.
+    // Lifecycle.
 
     @Override
     public void onExit(ExitListener exitListener) {
@@ -122,7 +126,7 @@ public final class RedisEngine implements Engine {
         housekeeper.markAdopted();
     }
 
-    // Looking.
+    // Probes.
 
     @Override
     public Observation observe(Duration timeout) {
@@ -177,7 +181,7 @@ public final class RedisEngine implements Engine {
     @Override
     public @Nullable Observation drain(Duration timeout) throws EngineException {
         requireComplete("refusing new writes");
-        // Where it fails, writes are open again.
+        // A failed drain enables writes again.
         probe.monitor().writability().beginEnablingWrites();
         try {
             return operations.drain(deadline(timeout));

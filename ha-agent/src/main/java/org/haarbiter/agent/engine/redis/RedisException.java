@@ -2,7 +2,7 @@ package org.haarbiter.agent.engine.redis;
 
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** The failure of a command: the reason why there is no answer, or the server's error. */
+/** A failed command: either an error from the server, or no response. */
 final class RedisException extends Exception {
     private static final long serialVersionUID = 1L;
 
@@ -10,11 +10,11 @@ final class RedisException extends Exception {
     private final String code;
 
     enum Kind {
-        /** The server has answered with an error. */
+        /** The server returned an error. */
         REJECTED,
-        /** The time is over; the answer may still come. */
+        /** The command timed out; the reply may still arrive. */
         NO_RESPONSE,
-        /** The connection is gone; whether the command was carried out isn't known. */
+        /** The connection was lost; it is unknown whether the command was executed. */
         CONNECTION_LOST
     }
 
@@ -41,7 +41,7 @@ final class RedisException extends Exception {
         return kind;
     }
 
-    /** The word that the server's error begins with, BUSY or NOPERM say; empty where it isn't an error of the server. */
+    /** The server's error prefix, such as BUSY or NOPERM; empty if this is not a server error. */
     String code() {
         return code;
     }
@@ -50,7 +50,7 @@ final class RedisException extends Exception {
         return code.equals(errorCode);
     }
 
-    /** True if the server has refused a new connection because it is full; it then closes the connection. */
+    /** True if the server rejected a new connection because of {@code maxclients}; it then closes the connection. */
     boolean tooManyClients() {
         return kind == Kind.REJECTED && String.valueOf(getMessage()).contains("max number of clients");
     }

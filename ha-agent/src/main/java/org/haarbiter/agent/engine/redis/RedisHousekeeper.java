@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps ready what an emergency needs: open connections, settings that keep the arbiter's promises, a responsive disk, and a way to
- * reset connections. Has a thread of its own.
+ * Keeps the prerequisites of a fence or failover ready: open connections, safe settings, a responsive disk, and the
+ * ability to reset connections. Runs on its own thread.
  */
 final class RedisHousekeeper implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RedisHousekeeper.class);
@@ -33,10 +33,10 @@ final class RedisHousekeeper implements AutoCloseable {
     private static final long CHECK_INTERVAL_NANOS = 60_000_000_000L;
     private static final long CHECK_TIMEOUT_NANOS = 2_000_000_000L;
 
-    /** A busy host makes a single run of the checks time out, which is not worth a problem. */
+    /** A busy host can make a single run of the checks time out, which is not worth reporting. */
     private static final int INCOMPLETE_CHECKS_THRESHOLD = 2;
 
-    /** Lists of clients take a thousandth of the server's time at most. */
+    /** Limits CLIENT LIST to at most 1/1000 of the server's time. */
     private static final long LIST_BACKOFF_FACTOR = 1_000;
 
     private static final String[] RESYNC_SETTINGS = {"CONFIG", "GET", "dir", "repl-diskless-load"};
@@ -68,24 +68,24 @@ final class RedisHousekeeper implements AutoCloseable {
     /** The server process to which all connections have been opened once. */
     private String connectedInstance = "";
 
-    /** The time since which the server has waited for a {@code FAILOVER} to end; 0 if it doesn't wait. */
+    /** When a pending {@code FAILOVER} was first seen; 0 if there is none. */
     private volatile long failoverSinceNanos;
 
-    /** True if the last probe found clients of a primary waiting for something. */
+    /** True if the last probe found blocked clients on a primary. */
     private volatile boolean clientsBlocked;
 
-    /** For how many seconds writes have waited for the end of a pause that somebody has given; 0 where none does. */
+    /** How long writes have been blocked by another client's pause, in seconds; 0 if none is blocked. */
     private volatile long pausedSeconds;
 
-    /** The earliest time for the next list of clients: a list of thousands takes the server milliseconds. */
+    /** The earliest time for the next CLIENT LIST, which takes milliseconds with thousands of clients. */
     private long nextListNanos = System.nanoTime();
 
     private volatile boolean closed;
 
     /**
-     * Creates the upkeep, which does nothing before {@link #start}.
+     * Creates the housekeeper, which does nothing before {@link #start}.
      *
-     * @param keptAlive the connections to keep open: that for fencing, then that for other commands
+     * @param keptAlive the connections to keep open: first the fence connection, then the command connection
      */
     RedisHousekeeper(
             RedisSettings settings,
@@ -127,7 +127,7 @@ final class RedisHousekeeper implements AutoCloseable {
         return reportedDirectory;
     }
 
-    /** Drops the findings about the previous server process. */
+    /** Discards the results for the previous server process. */
     void reset() {
         lastResult = RedisConfigChecks.Result.EMPTY;
         checksFailed = null;
@@ -135,7 +135,7 @@ final class RedisHousekeeper implements AutoCloseable {
         pausedSeconds = 0;
     }
 
-    /** Notes whether the server answered the newest probe. */
+    /** Records whether the server responded to the latest probe. */
     void setResponding(boolean responded) {
         boolean before = responding;
         responding = responded;
@@ -145,7 +145,7 @@ final class RedisHousekeeper implements AutoCloseable {
         }
     }
 
-    /** Notes whether the newest probe found a {@code FAILOVER} that somebody has given. */
+    /** Records whether the latest probe found a {@code FAILOVER} started by another client. */
     void setFailingOver(boolean failingOver) {
         if (!failingOver) {
             failoverSinceNanos = 0;
@@ -155,8 +155,7 @@ final class RedisHousekeeper implements AutoCloseable {
     }
 
     /**
-     * Aborts a FAILOVER that doesn't end. Without a limit of its own it goes on for ever if its target can't be reached, and all writes
-     * wait.
+     * Aborts a stuck FAILOVER. Without a timeout it never ends if its target is unreachable, and it blocks all writes.
      */
     private void abortStuckFailover(RedisProcess server) throws RedisException {
         long since = failoverSinceNanos;
@@ -170,7 +169,7 @@ final class RedisHousekeeper implements AutoCloseable {
         }
     }
 
-    /** Notes whether the newest probe found clients waiting, while the server is a primary and no switch is being prepared. */
+    /** Records whether the latest probe found blocked clients on a primary that is not being drained. */
     void setClientsBlocked(boolean blocked) {
         clientsBlocked = blocked;
     }
@@ -190,7 +189,7 @@ final class RedisHousekeeper implements AutoCloseable {
         }
     }
 
-    /** Takes in a probe, to follow the attempts at a full resync. */
+    /** Processes a probe, to track full resync attempts. */
     void trackResync(ServerInfo info) {
         resyncSpace.update(info);
     }
@@ -212,7 +211,7 @@ final class RedisHousekeeper implements AutoCloseable {
                 .run(server, System.nanoTime() + CHECK_TIMEOUT_NANOS, RESYNC_SETTINGS, ServerInfo.COMMAND);
         Map<String, String> config = LiveSettings.toMap(replies.get(0));
         String name = config.getOrDefault("dir", "");
-        // The server may have other mounts than the agent. Only the same user may see them.
+        // The server may have different mounts than the agent. Only the same user can access them.
         File serverPath = new File("/proc/" + server.process().pid() + "/root" + name);
         File directory = serverPath.isDirectory() ? serverPath : new File(name);
         resyncDiskFull = directory.isDirectory()
@@ -247,22 +246,22 @@ final class RedisHousekeeper implements AutoCloseable {
         return all;
     }
 
-    /** The faults that would keep the server from being a primary. */
+    /** The promotion blockers. */
     List<Problem> blockers() {
         return lastResult.blockers();
     }
 
-    /** True if any other member that could take over is better. */
+    /** True if any other eligible member is preferable. */
     boolean promoteLast() {
         return lastResult.promoteLast();
     }
 
-    /** The setup that should be the same as the primary's. */
+    /** The configuration that should match the primary's. */
     ConfigSnapshot configSnapshot() {
         return lastResult.readConfigSnapshot();
     }
 
-    /** The disk's current fault; null if there is none. Only a server that writes each change to its disk depends on the disk. */
+    /** The current disk failure; null if there is none. Only a server with an append-only file depends on the disk. */
     synchronized DiskCanary.@Nullable DiskFailure diskFailure(ServerInfo info) {
         DiskCanary activeCanary = canary;
         if (activeCanary == null || !info.persistence().aofEnabled()) {
@@ -273,7 +272,7 @@ final class RedisHousekeeper implements AutoCloseable {
             activeCanary.start();
         }
         DiskCanary.DiskFailure failure = activeCanary.failure();
-        // A replica goes on in memory, and the source's writes don't wait for its disk.
+        // A replica keeps working in memory, and the source's writes do not wait for its disk.
         return failure != null && !info.primary() && failure.state() == ServerState.REJECTING ? null : failure;
     }
 
@@ -320,7 +319,7 @@ final class RedisHousekeeper implements AutoCloseable {
         connectedInstance = server.instance();
     }
 
-    /** Runs a task of which the next round makes another attempt. The probe reports a server that does not answer. */
+    /** Runs a task that the next round retries on failure. The probe reports an unresponsive server. */
     private static void attempt(String name, RedisConfigChecks.Task task) {
         try {
             task.run();
@@ -351,7 +350,7 @@ final class RedisHousekeeper implements AutoCloseable {
                         "Fix the cause that the error names. The agent retries every 5 s.");
     }
 
-    /** Runs the paths of an emergency once without effect: a class that loads during a failover costs milliseconds. */
+    /** Runs the emergency code paths once without effect, since class loading during a failover costs milliseconds. */
     private void warmUp() {
         connectionReset.count();
     }

@@ -30,23 +30,29 @@ final class RedisOperations {
 
     private static final long FENCE_LOGIN_NANOS = 100_000_000;
     private static final long FENCE_TIMEOUT_NANOS = 50_000_000;
-    /** The time limit for cutting clients. Cutting 9,000 clients took 190 ms of the server's own time; nobody can write meanwhile. */
+    /** Disconnecting 9,000 clients took 190 ms of server time. No client can write meanwhile. */
     private static final long DISCONNECT_TIMEOUT_NANOS = 1_000_000_000;
-    /** The time limit for an answer from a server that takes no writes. It may be busy for the agent or for others, and harms nobody. */
+    /**
+     * The response timeout for a read-only server. It may be busy with the agent's or other clients' commands, and is
+     * harmless.
+     */
     private static final long READ_ONLY_TIMEOUT_NANOS = 1_000_000_000;
 
     private static final long UNDO_TIMEOUT_NANOS = 1_500_000_000;
     private static final long POLL_NANOS = 500_000;
-    /** The pause before a refused fence is tried again. */
+    /** The delay before a rejected fence is retried. */
     private static final long FENCE_RETRY_NANOS = 5_000_000;
-    /** The wait before a replica asks its source again. A handshake took 3 to 60 ms on a machine whose processors were all busy. */
+    /**
+     * The delay before a replica reconnects to its source. A handshake took 3 to 60 ms on a host with all CPUs busy.
+     */
     private static final long RECONNECT_DELAY_NANOS = 75_000_000;
-    /** The most times that a source is asked again: at 75, 225 and 525 ms. Redis itself asks after a second. */
+    /** The maximum number of forced reconnects, at 75, 225 and 525 ms. Redis itself retries after one second. */
     private static final int MAX_RECONNECTS = 3;
 
     /**
-     * The length of a drain's pause: longer than a planned switch takes. Writes are refused by min-replicas-to-write, which Redis checks
-     * before a pause. But only a pause stops expiry, eviction and publishing, which would make the server's history longer.
+     * The duration of a drain's pause; longer than a switchover takes. Writes are rejected by min-replicas-to-write,
+     * which Redis checks before a pause. Only a pause stops expiry, eviction and publishing, which would advance the
+     * replication offset.
      */
     private static final String PAUSE_MILLIS = "60000";
 
@@ -60,7 +66,7 @@ final class RedisOperations {
     private final ReconnectingRedisConnection commandConnection;
     private final ReconnectingRedisConnection fenceConnection;
 
-    /** How often the present source was asked again. Used by the thread that follows. */
+    /** The number of forced reconnects to the current source. Confined to the command thread. */
     private int reconnects = MAX_RECONNECTS;
 
     private long nextReconnectNanos;
@@ -84,7 +90,7 @@ final class RedisOperations {
         this.fenceConnection = fenceConnection;
     }
 
-    /** The server's state as a command found it. */
+    /** The server's state as read by a command. */
     private record Snapshot(RedisProcess server, ServerInfo info, LiveSettings config, List<Object> responses) {}
 
     private Snapshot readSnapshot(String operation, long deadline) throws EngineException {
@@ -136,8 +142,8 @@ final class RedisOperations {
     }
 
     /**
-     * Gives the order while the server is scheduled ahead of the agents, which normally go before the servers of their host. A server
-     * mustn't wait behind them while it may be killed for being late, or while clients wait.
+     * Runs the action with the server's CPU priority above the agents', which normally take precedence. A server must
+     * not wait behind them while it may be killed for a timeout, or while clients are waiting.
      */
     private @Nullable Observation withRaisedPriority(RedisProcess server, Action action) throws EngineException {
         Runnable restorePriority = server.process().boostPriority();
@@ -157,8 +163,8 @@ final class RedisOperations {
         GracePeriod whileAlive = () -> target.process().pollExit() == null ? gracePeriod.remainingNanos() : 0;
         do {
             try {
-                // Mostly it is open. Where this process has only just started, its own login mustn't pass for a server
-                // that doesn't obey.
+                // The connection is usually open. If this process has just started, the login time must not count
+                // against the server's fence timeout.
                 fenceConnection.prepare(target, System.nanoTime() + FENCE_LOGIN_NANOS);
                 boolean wasPrimary = stopWritesWithRetry(target, whileAlive);
                 writability.markFenced(generation);
@@ -182,8 +188,8 @@ final class RedisOperations {
     }
 
     /**
-     * Stops writes, and allows more time to a server that takes none anyway. Its answer may wait behind the clients that the agent
-     * itself is cutting.
+     * Stops writes, with a longer timeout for a server that is already read-only. Its response may be queued behind the
+     * agent's own client disconnects.
      */
     private boolean stopWritesWithRetry(RedisProcess target, GracePeriod gracePeriod) throws RedisException {
         try {
@@ -197,7 +203,7 @@ final class RedisOperations {
     }
 
     /**
-     * Makes the server refuse writes, after ending a script that is in the way.
+     * Makes the server reject writes, first killing any script that blocks it.
      *
      * @return true if the server was a primary
      */
@@ -229,7 +235,7 @@ final class RedisOperations {
                     .get(0));
         }
         if (!info.readOnly()) {
-            // Else it matters to nobody whether the setting could be made.
+            // If it was already read-only, a failure of CONFIG SET does not matter.
             RedisConnection.check(replies.get(1));
         }
         LOG.info("writes refused in {} us", (System.nanoTime() - start) / 1_000);
@@ -237,9 +243,9 @@ final class RedisOperations {
     }
 
     /**
-     * Ends a script that keeps the server from doing anything else.
+     * Kills a script that is blocking the server.
      *
-     * @throws RedisException if the script can't be ended because it has written
+     * @throws RedisException if the script cannot be killed because it has written
      */
     private static void killScript(
             ReconnectingRedisConnection connection, RedisProcess target, RedisException busy, long deadline)
@@ -266,7 +272,10 @@ final class RedisOperations {
         }
     }
 
-    /** Cuts the clients of a server that isn't the primary any more, so that they look for the new one. Their writes are refused already. */
+    /**
+     * Disconnects the clients of a former primary, so that they discover the new one. Their writes are already
+     * rejected.
+     */
     private void disconnectAllClients(ReconnectingRedisConnection connection, RedisProcess target) {
         long start = System.nanoTime();
         long deadline = start + DISCONNECT_TIMEOUT_NANOS;
@@ -278,7 +287,7 @@ final class RedisOperations {
                         RedisConnection.text(clientList), settings.agent().user(), connections.ownIds(), conn.id());
                 kills.add(new String[] {"CLIENT", "KILL", "TYPE", "pubsub"});
                 kills.add(UNPAUSE);
-                // A client that has gone by itself meanwhile is an error among the answers.
+                // A client that has already disconnected yields an error reply.
                 long clients = 0;
                 for (Object reply : conn.exchange(deadline, kills)) {
                     clients += reply instanceof Long number ? number : 0;
@@ -302,8 +311,8 @@ final class RedisOperations {
         String operation = "stopping the input";
         try {
             if (probe.replicaMayBePaused()) {
-                // Redis forgets how far a paused replica has come when its link ends, and it counts as one that lacks
-                // everything. This takes a turn of the server's for itself, which clients wait for.
+                // A paused replica loses its offset when its link closes, and would count as having no data. Unpausing
+                // costs an extra round trip, which clients wait for.
                 commandConnection.withConnection(
                         server, deadline, conn -> conn.exchange(deadline, List.<String[]>of(UNPAUSE)));
             }
@@ -321,7 +330,7 @@ final class RedisOperations {
         }
     }
 
-    /** Stops the input and reads the position in one turn of the server, since all that waits for the position waits for this. */
+    /** Stops replication and reads the position in one round trip, since the failover is waiting for that position. */
     private @Nullable Observation stopReplication(RedisProcess server, long deadline) throws RedisException {
         List<String[]> commands = new ArrayList<>();
         commands.add(new String[] {"INFO", "replication"});
@@ -338,7 +347,7 @@ final class RedisOperations {
         return probe.toObservation(server, replies.subList(2, replies.size()));
     }
 
-    // Planned switches.
+    // Switchover.
 
     @Nullable
     Observation drain(long deadline) throws EngineException {
@@ -363,8 +372,7 @@ final class RedisOperations {
                 try {
                     return conn.run(deadline, commands);
                 } catch (RedisException e) {
-                    // Behind what may still be carried out, on the same connection: whatever becomes of it, this comes
-                    // after.
+                    // Send the undo on the same connection, so that it runs after any commands that may still execute.
                     conn.send(List.of(
                             configSet(config.minReplicas(), config.maxLagSeconds(), probe.pingSeconds()), UNPAUSE));
                     conn.await(System.nanoTime() + UNDO_TIMEOUT_NANOS);
@@ -395,7 +403,7 @@ final class RedisOperations {
         };
     }
 
-    // Opening.
+    // Promotion.
 
     void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
         Object unused = withRaisedPriority(monitor.requireAlive(), () -> {
@@ -413,7 +421,7 @@ final class RedisOperations {
                 configSet(request.requiredAcks(), snapshot.config().maxLagSeconds(), probe.pingSeconds());
         boolean sent = false;
         try {
-            // Not both at once: where the setting fails, writes must stay closed.
+            // Not pipelined with the promotion: if this setting fails, writes must stay disabled.
             if (replica && !isConfigured(snapshot.config(), request.requiredAcks())) {
                 commandConnection.run(snapshot.server(), deadline, configCommand);
             }
@@ -422,7 +430,7 @@ final class RedisOperations {
                         + " has run out: writes stay closed");
             }
             sent = true;
-            // An order that is lost on its way must not be given again: there is no permission for that.
+            // Do not resend after a connection loss: the lease check does not cover a retry.
             commandConnection.withConnection(
                     snapshot.server(),
                     deadline,
@@ -502,7 +510,7 @@ final class RedisOperations {
         }
     }
 
-    // Following.
+    // Replication.
 
     void follow(FollowRequest request, long deadline) throws EngineException {
         String operation = "following " + request.source();
@@ -526,25 +534,24 @@ final class RedisOperations {
             nextReconnectNanos = System.nanoTime() + RECONNECT_DELAY_NANOS;
             commands.add(replicaOf(request.source()));
         } else if (shouldReconnect(snapshot.info())) {
-            // The same order again does nothing by itself. The history stays, so what follows is still a partial copy.
+            // Repeating REPLICAOF alone has no effect. The replication history is kept, so a partial resync follows.
             commands.add(STOP_REPLICATION);
             commands.add(replicaOf(request.source()));
         }
         if (hasDrainSettings) {
-            // Only now that it is a replica: the other way round it would take writes in between.
+            // Only after it has become a replica; otherwise it would accept writes in between.
             commands.add(configSet(0, snapshot.config().maxLagSeconds(), probe.pingSeconds()));
         }
         int generation = writability.generation();
         if (!commands.isEmpty()) {
             run(operation, snapshot.server(), deadline, commands.toArray(String[][]::new));
         }
-        // A replica, and read-only: one or the other may have taken a command of these.
+        // The server is now a read-only replica, possibly as a result of these commands.
         writability.markFenced(generation);
         probe.setSendsAcks(request.sendsAcks());
         if (sourceChanges) {
-            // Also where it was a replica already: a client of the primary that was just demoted may have come back
-            // before it
-            // was told of the new one, and would stay.
+            // Also if it was already a replica: a client of the demoted primary may have reconnected before it learned
+            // of the new one, and would stay connected.
             disconnectAllClients(commandConnection, snapshot.server());
         }
     }
@@ -576,9 +583,9 @@ final class RedisOperations {
     }
 
     /**
-     * True if the replica should ask its source again now. A new primary answers NOMASTERLINK just before its promotion, and Redis
-     * retries only within a second: meanwhile no replica gets its writes. The retries come later and later, and then end, since each one
-     * breaks off an answer that is only slow.
+     * True if the replica should reconnect to its source now. A new primary returns NOMASTERLINK just before its
+     * promotion, and Redis takes up to a second to retry, during which no replica receives its writes. Reconnects back
+     * off and then stop, since each one aborts a handshake that may only be slow.
      */
     private boolean shouldReconnect(ServerInfo info) {
         long nowNanos = System.nanoTime();

@@ -33,7 +33,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import redis.clients.jedis.exceptions.JedisDataException;
 
-/** Asks a Redis server how it is, and reads the answer. One thread probes; any thread may ask what was seen. */
+/** Probes a Redis server and interprets the response. One thread probes; any thread may read the results. */
 final class RedisProbe implements ServerProbe<RedisProcess> {
     private static final Logger LOG = LoggerFactory.getLogger(RedisProbe.class);
 
@@ -41,7 +41,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private static final Pattern PROGRAM = Pattern.compile("(redis|valkey).*server.*");
     private static final int ERROR_BYTES = 128;
 
-    /** How long to wait for the error of a server at {@code maxclients}. Any other server sends nothing. */
+    /** How long to wait for the error from a server at {@code maxclients}. Any other server sends nothing. */
     private static final long ERROR_WAIT_NANOS = 50_000_000;
 
     static final List<String[]> PROBE_COMMANDS = List.<String[]>of(ServerInfo.COMMAND, LiveSettings.COMMAND);
@@ -55,20 +55,20 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private final RejectedConnections rejectedConnections = new RejectedConnections("maxclients");
     private final ServerMonitor<RedisProcess> monitor;
 
-    /** The failed changes of the attached process. */
+    /** The failed replicated commands of the attached process. */
     private volatile ReplicationErrorCounter replicationErrors = new ReplicationErrorCounter();
 
     private volatile boolean replicaMayBePaused;
 
     private volatile @Nullable LiveSettings lastSettings;
 
-    /** True if the last {@link RedisEngine#follow} asked for acknowledgements. The server always acknowledges, wanted or not. */
+    /** True if the last {@link RedisEngine#follow} requested acks. The server always sends them regardless. */
     private volatile boolean sendsAcks = true;
 
     /** How often a primary pings its replicas when it isn't drained. */
     private volatile int pingSeconds = 1;
 
-    /** Only the probing thread uses it. */
+    /** Confined to the probe thread. */
     private @Nullable RedisConnection probeConnection;
 
     RedisProbe(
@@ -94,14 +94,14 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     }
 
     /**
-     * True if the newest probe found a replica on which a command waits. That may be the source's command, waiting for the end of a
+     * True if the latest probe found a replica with a blocked command, which may be a replicated command blocked by a
      * pause.
      */
     boolean replicaMayBePaused() {
         return replicaMayBePaused;
     }
 
-    /** The server's data was replaced by a whole copy. */
+    /** Records that a full resync has replaced the server's data. */
     void onFullResync() {
         replicationErrors.onFullResync();
     }
@@ -147,8 +147,8 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     }
 
     /**
-     * Throws if the server is at {@code maxclients}. Its TLS port then closes connections before the handshake, without a reason. Its
-     * Unix socket sends the error unasked.
+     * Throws if the server is at {@code maxclients}. Its TLS port then closes connections before the handshake without
+     * an error, but its Unix socket sends the error on connect.
      */
     private void checkConnectionLimit(long deadlineNanos) throws ProbeException {
         Path socket = settings.socket();
@@ -217,7 +217,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         return observation;
     }
 
-    /** Finds the process that has given this answer. */
+    /** Identifies the process that sent this response. */
     private void attachProcess(ServerInfo info) throws ProbeException {
         RedisProcess known = monitor.server();
         if (known != null && known.runId().equals(info.instance().id()) && monitor.isAlive()) {
@@ -285,16 +285,16 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     }
 
     /**
-     * The observation of a server that has answered.
+     * Builds the observation of a server that has responded.
      *
-     * @param onProbeThread true if the observing thread got the answer: only that thread measures times
+     * @param onProbeThread true if called on the probe thread, which alone updates the trackers
      */
     private Observation buildObservation(ServerInfo info, Object configReply, boolean onProbeThread) {
         RedisProcess server = Objects.requireNonNull(monitor.server());
         List<Problem> problems = new ArrayList<>();
         List<Problem> blockers = new ArrayList<>();
         if (info.instance().clustered()) {
-            // Not left to the periodic checks: the masters must know it from the first report on.
+            // Not left to the periodic checks: the masters must know this from the first report.
             blockers.add(Problem.critical(
                     ProblemCode.SERVER_MODE_UNSUPPORTED,
                     "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.",
@@ -436,7 +436,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 sendsAcks,
                 problems,
                 false,
-                // 0 is never.
+                // Priority 0 means never promote, and is kept.
                 info.role().priority() > 0 && (snapshotFailing || housekeeper.promoteLast() || failedCommands > 0)
                         ? Observation.LAST_PRIORITY
                         : info.role().priority(),
@@ -455,7 +455,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 0);
     }
 
-    /** True if a failed snapshot would make this server refuse writes as a primary. */
+    /** True if a failed snapshot would make this server reject writes as a primary. */
     private static boolean stopsOnFailedSnapshot(ServerInfo info, @Nullable LiveSettings config) {
         return info.persistence().saveFailed()
                 && config != null
@@ -463,7 +463,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 && !config.savePoints().isEmpty();
     }
 
-    /** The reason why the server turns clients or writes away; null if it doesn't. */
+    /** Why the server rejects clients or writes; null if it does not. */
     private @Nullable String rejectionReason(ServerInfo info, @Nullable LiveSettings config) {
         String maxClientsMessage = rejectedConnections.message(
                 info.clients().connected(), info.clients().max());
@@ -480,8 +480,9 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     }
 
     /**
-     * The observation that a command got from {@link #PROBE_COMMANDS}. A command can't judge the server's condition, so that comes from the newest
-     * probe. Null if that probe was of another process, or found the server not running.
+     * Builds an observation from a command's {@link #PROBE_COMMANDS} responses. A command cannot determine the server's
+     * state, so that comes from the latest probe. Null if that probe saw a different process, or found the server not
+     * running.
      */
     @Nullable
     Observation toObservation(RedisProcess server, List<Object> responses) {
@@ -519,7 +520,10 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         };
     }
 
-    /** Finds a process that takes connections and has never answered by its Unix socket, so that it can be fenced. */
+    /**
+     * Uses the Unix socket to identify a process that accepts connections but has never responded, so that it can be
+     * fenced.
+     */
     private void attachUnresponsiveProcess() {
         Path socket = settings.socket();
         if (socket == null || monitor.isAlive()) {

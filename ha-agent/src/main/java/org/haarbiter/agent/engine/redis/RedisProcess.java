@@ -3,13 +3,13 @@ package org.haarbiter.agent.engine.redis;
 import org.haarbiter.agent.process.ServerProcess;
 
 /**
- * The process that serves the address.
+ * The Redis process that listens at the address.
  *
- * @param runId the server's name for its current run; empty if it has never answered
+ * @param runId the server's {@code run_id}; empty if it has never responded
  */
 record RedisProcess(ServerProcess process, String runId) {
 
-    /** The permanent name of the process. */
+    /** The unique identifier of the process. */
     String instance() {
         return process.instance();
     }

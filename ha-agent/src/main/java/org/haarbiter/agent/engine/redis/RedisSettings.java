@@ -16,19 +16,20 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings for reaching the server, and its time limits.
+ * The connection settings and timeouts for the server.
  *
- * @param address where clients, replicas and the agent reach the server
- * @param socket the server's Unix socket, by which its process is found; null to find the process by what the server says
- * @param dataDirectory the server's directory as the agent sees it; null for the directory that the server names
+ * @param address the server's address for clients, replicas and the agent
+ * @param socket the server's Unix socket, used to identify its process; null to use the pid that the server reports
+ * @param dataDirectory the server's directory as the agent sees it; null for the directory that the server reports
  * @param agent the agent's account on the server
  * @param credentialsFile the file that holds user and password, for messages only
- * @param replication the account that replicas log in with at their source; null if the servers' own configuration says it
- * @param renamedCommands the server's names for the commands that the agent uses, by their usual names
- * @param tls the TLS settings for the agent's connections to the server; null for plain connections
- * @param timeouts how long the agent is patient with the server
- * @param stateDirectory the agent's own directory, where it notes that a rebuild is under way
- * @param secure true if the agent authenticates itself to the masters, so that its server should be as careful
+ * @param replication the account that replicas use to log in to their source; null if it is set in the servers' own
+ *     configuration
+ * @param renamedCommands the server's names for the commands that the agent uses, by their standard names
+ * @param tls the TLS settings for the agent's connections to the server; null for plaintext
+ * @param timeouts the server and disk timeouts
+ * @param stateDirectory the agent's state directory, which holds the rebuild marker
+ * @param secure true if the agent authenticates to the masters, in which case its server should be secured too
  */
 public record RedisSettings(
         HostPort address,
@@ -45,7 +46,7 @@ public record RedisSettings(
         implements EngineSettings {
     private static final Pattern COMMAND_NAME = Pattern.compile("[^\\s\"']{1,200}");
 
-    /** Reads the section {@code server}, and notes each mistake there. */
+    /** Reads the {@code server} section, and records each error in it. */
     public static RedisSettings read(SettingsSection section, EngineContext context) {
         Path agentFile = section.path("credentials-file");
         Credentials agent = Credentials.read(section, "credentials-file", agentFile);
@@ -92,18 +93,18 @@ public record RedisSettings(
     }
 
     /**
-     * The account that replicas log in with; empty for the default user.
+     * Returns the replication account; empty for the default user.
      *
-     * @param config what {@code CONFIG GET masteruser} says, among others
+     * @param config a {@code CONFIG GET} result that includes {@code masteruser}
      */
     String masterUser(Map<String, String> config) {
         return replication != null ? replication.user() : config.getOrDefault("masteruser", "");
     }
 
     /**
-     * The password that replicas log in with; empty for none.
+     * Returns the replication password; empty for none.
      *
-     * @param config what {@code CONFIG GET masterauth} says, among others
+     * @param config a {@code CONFIG GET} result that includes {@code masterauth}
      */
     String masterPassword(Map<String, String> config) {
         return replication != null ? replication.password() : config.getOrDefault("masterauth", "");

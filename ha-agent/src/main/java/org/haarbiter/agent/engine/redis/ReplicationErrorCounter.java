@@ -1,8 +1,9 @@
 package org.haarbiter.agent.engine.redis;
 
 /**
- * Counts the source's changes that failed in one run of a replica, which therefore lacks them. The server counts them until
- * {@code CONFIG RESETSTAT}; a full copy makes them good. Threads: one probes, any may ask.
+ * Counts the replicated commands that failed on one replica process, whose effects are therefore missing. The server's
+ * counter persists until {@code CONFIG RESETSTAT}, although a full resync repairs the data. One thread probes; any
+ * thread may read.
  */
 final class ReplicationErrorCounter {
     private String replicationId = "";
@@ -10,13 +11,14 @@ final class ReplicationErrorCounter {
     private volatile long resolvedCount;
     private volatile boolean resynced;
 
-    /** Takes in a probe of the server. */
+    /** Processes a probe of the server. */
     void update(ServerInfo info) {
         if (info.primary()) {
-            // It doesn't count its own errors.
+            // The error count does not apply to a primary.
             return;
         }
-        // Who follows on from what it has remembers its own history beside its source's; a copy brings that one alone.
+        // After a partial resync a replica keeps its previous replication ID; after a full resync it has only the
+        // source's.
         boolean replaced = !replicationId.isEmpty()
                 && !info.history().id().equals(replicationId)
                 && info.history().previousId().isEmpty();
@@ -31,12 +33,12 @@ final class ReplicationErrorCounter {
         lastCount = info.link().failedCommands();
     }
 
-    /** Notes that the server got a full copy, which may have taken less time than lies between two probes. */
+    /** Records a full resync, which may have completed between two probes. */
     void onFullResync() {
         resynced = true;
     }
 
-    /** The number of changes that the server lacks. */
+    /** The number of failed commands that no full resync has repaired. */
     long unresolved(ServerInfo info) {
         return Math.max(0, info.link().failedCommands() - resolvedCount);
     }

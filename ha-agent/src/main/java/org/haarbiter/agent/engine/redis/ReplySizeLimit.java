@@ -3,12 +3,16 @@ package org.haarbiter.agent.engine.redis;
 import java.io.IOException;
 
 /**
- * Refuses answers by which a server on another host could harm this agent. Jedis reserves memory for as many bytes or elements as an
- * answer announces, takes any byte for a digit, and recurses into nested lists. An agent that runs out of memory ends, and its
- * server is fenced. So this class follows the answers (RESP 2) as Jedis does. One thread.
+ * Rejects replies with which a remote server could harm this agent. Jedis allocates memory for as many bytes or
+ * elements as a reply declares, treats any byte as a digit, and recurses into nested arrays. An agent that runs out of
+ * memory exits, and its server is fenced. This class therefore parses the replies (RESP2) the way Jedis does. Not
+ * thread-safe.
  */
 final class ReplySizeLimit {
-    /** The size limit of the answers. The largest answer that the agent asks for there has some 500 bytes. */
+    /**
+     * The size limit for all replies. The largest reply that the agent requests from a remote server is about 500
+     * bytes.
+     */
     private static final int MAX_BYTES = 256 << 10;
 
     private static final int MAX_ARRAYS = 16;
@@ -18,7 +22,7 @@ final class ReplySizeLimit {
     private long bytes;
     private int arrays;
 
-    /** How much of a text is still to come, its end of line included. */
+    /** The remaining bytes of the current bulk string, including its CRLF. */
     private long bulkRemaining;
 
     /** The first character of the line; -1 before it. */
@@ -31,7 +35,7 @@ final class ReplySizeLimit {
     /**
      * Checks the received bytes before Jedis reads them.
      *
-     * @throws IOException if they are, or announce, more than any correct answer has
+     * @throws IOException if their actual or declared size exceeds that of any valid reply
      */
     void check(byte[] buffer, int from, int count) throws IOException {
         bytes += count;
@@ -68,7 +72,7 @@ final class ReplySizeLimit {
                     && previous != '\r'
                     && declaredLength <= (nullReply ? 1 : type == '*' ? MAX_ELEMENTS : MAX_BYTES);
         }
-        // Of two that aren't a line's end both belong to the text, so the second begins none.
+        // Jedis consumes the byte after a CR as text unless it is LF, so that byte cannot start a CRLF.
         previous = previous == '\r' ? 0 : next;
         return valid;
     }

@@ -16,8 +16,8 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection on which a caller can wait for an answer to begin, give up, and wait again later. Jedis treats a read timeout as the
- * end of the connection, but a stalled server goes on and answers the earlier request. One thread at a time.
+ * A socket on which a wait for the start of a response can time out and be resumed later. Jedis treats a read timeout
+ * as a broken connection, but a stalled server eventually responds to the earlier request. Not thread-safe.
  */
 final class ResumableSocket extends Socket {
     private static final int BUFFER_BYTES = 16 * 1024;
@@ -30,7 +30,7 @@ final class ResumableSocket extends Socket {
     /**
      * Wraps an existing connection.
      *
-     * @param sizeLimit the limits on answers; null for the server beside this agent, which is trusted
+     * @param sizeLimit the limits on replies; null for the local server, which is trusted
      */
     ResumableSocket(Socket connected, @Nullable ReplySizeLimit sizeLimit, long deadlineNanos) throws IOException {
         this.socket = connected;
@@ -79,7 +79,7 @@ final class ResumableSocket extends Socket {
         return sslSocket;
     }
 
-    /** When the certificate of the other end ends; null without TLS. */
+    /** When the peer's certificate expires; null without TLS. */
     @Nullable
     Instant certificateExpiry() throws IOException {
         return socket instanceof SSLSocket sslSocket
@@ -88,12 +88,12 @@ final class ResumableSocket extends Socket {
                 : null;
     }
 
-    /** Sets the deadline for reads, by {@link System#nanoTime}. */
+    /** Sets the read deadline, in {@link System#nanoTime} time. */
     void setDeadline(long nanos) {
         deadlineNanos = nanos;
     }
 
-    /** Waits until there is something to read; false where the time is over. */
+    /** Waits until input is available; returns false on timeout. */
     boolean awaitInput() throws IOException {
         return input.fill();
     }
@@ -136,8 +136,8 @@ final class ResumableSocket extends Socket {
             if (!fill()) {
                 throw new SocketTimeoutException("the rest of an answer didn't come in time");
             }
-            // No more than a line: Jedis has a buffer of its own, and what it took of the next answer wouldn't be seen
-            // here.
+            // Return at most one line: Jedis has its own buffer, and bytes of the next reply held there would be
+            // invisible to awaitInput.
             int end = position + 1;
             while (end < limit && buffer[end - 1] != '\n') {
                 end++;
@@ -174,7 +174,7 @@ final class ResumableSocket extends Socket {
         return socket.getOutputStream();
     }
 
-    /** Does nothing: each wait has its own limit, set by {@link #setDeadline}. */
+    /** Does nothing: each wait uses the deadline from {@link #setDeadline}. */
     @Override
     public synchronized void setSoTimeout(int millis) {}
 

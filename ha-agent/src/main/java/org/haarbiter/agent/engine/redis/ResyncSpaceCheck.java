@@ -24,7 +24,7 @@ final class ResyncSpaceCheck {
 
     private boolean sizeAnnounced;
 
-    /** Takes in a probe of the server. */
+    /** Processes a probe of the server. */
     synchronized void update(ServerInfo info) {
         ServerInfo.SourceLink link = info.link();
         long startBytes = link.inputBytes() - link.syncReadBytes();
@@ -42,7 +42,7 @@ final class ResyncSpaceCheck {
         attemptStartBytes = startBytes;
     }
 
-    /** True if the replica has begun a full resync that has not succeeded, so that {@link #problem} may find something. */
+    /** True if the replica has started a full resync that has not succeeded, so that {@link #problem} may apply. */
     synchronized boolean isPending() {
         return neededBytes > 0;
     }

@@ -11,15 +11,15 @@ import org.haarbiter.common.model.ReplicaConnections;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The server's answer to {@code INFO}.
+ * The server's parsed {@code INFO} response.
  *
- * @param instance this run of the server
- * @param loading true if the server reads its data from a file, or the copy that its source has sent
+ * @param instance the server process
+ * @param loading true if the server is loading its data from disk or from a full resync
  * @param role the server's role
  * @param link the replica's connection to its source
- * @param history the replication stream that the server holds
- * @param replicas the attached replicas that have all the data
- * @param memory the keys, and the memory that they take
+ * @param history the server's replication IDs and offsets
+ * @param replicas the attached replicas in state {@code online}
+ * @param memory the keys and their memory use
  * @param clients the server's connections
  * @param persistence the snapshot and the append-only file
  */
@@ -34,9 +34,9 @@ record ServerInfo(
         Clients clients,
         Persistence persistence) {
     /**
-     * This run of the server.
+     * The server process.
      *
-     * @param processId the pid in the server's own pid namespace; 0 if it isn't reported
+     * @param processId the pid in the server's own pid namespace; 0 if it is not reported
      * @param configFile empty if the server was started without a configuration file
      */
     record Instance(String version, String id, int processId, String configFile, boolean clustered) {}
@@ -44,13 +44,13 @@ record ServerInfo(
     /**
      * The replica's connection to its source.
      *
-     * @param up true if the server receives from its source
-     * @param syncing true if a full copy of the source's data is on its way or being read: the server's former data is worthless
-     * @param lastIoSeconds the time since the source was heard; -1 if there is no connection
-     * @param downSeconds the time since the connection ended; -1 if it is up or never was
-     * @param failedCommands the source's changes that failed here since the start, so that the server lacks them; always 0 before Redis
-     *     7.0
-     * @param inputBytes all replication input since the start, snapshots included
+     * @param up true if the server is receiving from its source
+     * @param syncing true if a full resync is being transferred or loaded, which invalidates the server's former data
+     * @param lastIoSeconds the time since the last contact with the source; -1 if there is no connection
+     * @param downSeconds the time since the connection was lost; -1 if it is up or never was
+     * @param failedCommands the replicated commands that have failed since the server started, whose effects are
+     *     missing; always 0 before Redis 7.0
+     * @param inputBytes all replication input since the start, including snapshots
      */
     record SourceLink(
             boolean up,
@@ -65,27 +65,27 @@ record ServerInfo(
     /**
      * The server's role.
      *
-     * @param source the source that the server follows; null for a primary, and for a server that follows {@link #NO_SOURCE}
-     * @param failingOver true if somebody has given {@code FAILOVER}: clients' writes wait until the replica that is to take over has
-     *     everything
+     * @param source the replication source; null for a primary, and for a replica of {@link #NO_SOURCE}
+     * @param failingOver true if a {@code FAILOVER} command is in progress, which blocks client writes until the target
+     *     replica has caught up
      */
     record Role(boolean primary, @Nullable HostPort source, boolean failingOver, boolean readOnly, int priority) {}
 
     /**
-     * The replication stream that the server holds.
+     * The server's replication IDs and offsets.
      *
      * @param offset bytes of the replication stream that the server has processed
-     * @param previousId the history before the present one; empty if there is none
-     * @param previousOffset the server's offset in that older history
+     * @param previousId the previous replication ID; empty if there is none
+     * @param previousOffset the server's offset under that ID
      */
     record History(long offset, String id, String previousId, long previousOffset) {}
 
     /**
-     * The keys, and the memory that they take.
+     * The keys and their memory use.
      *
      * @param keys the number of keys in all databases
-     * @param expiring the number of keys that have a time to live
-     * @param usedBytes bytes that count for {@code maxmemory}; on a replica without the memory of its connections
+     * @param expiring the number of keys that have a TTL
+     * @param usedBytes bytes that count toward {@code maxmemory}; on a replica, excluding client buffers
      * @param maxBytes {@code maxmemory}; 0 for none
      * @param policy which keys are evicted when the limit is reached
      */
@@ -94,9 +94,9 @@ record ServerInfo(
     /**
      * The server's connections.
      *
-     * @param connected connections, replicas' among them
-     * @param blocked connections whose command waits: for an element of a list, for replicas, for the end of a pause
-     * @param rejected connections that were refused since the start because there were too many
+     * @param connected the number of connections, including replicas
+     * @param blocked connections blocked on a list element, on replicas, or by a pause
+     * @param rejected connections rejected since the start because of {@code maxclients}
      */
     record Clients(long connected, long max, long blocked, long rejected) {}
 
@@ -139,7 +139,7 @@ record ServerInfo(
         return role.readOnly();
     }
 
-    /** The source for a server that is to follow nobody and take no writes: nothing listens at this address. */
+    /** The dummy source of a fenced server. No server listens at this address. */
     static final HostPort NO_SOURCE = new HostPort("127.0.0.1", 1);
 
     /** The INFO command, with the sections that this record needs. */
@@ -151,7 +151,7 @@ record ServerInfo(
     private static final Pattern DATABASE = Pattern.compile("db\\d+");
     private static final Pattern REPLICA = Pattern.compile("slave\\d+");
 
-    /** Parses the answer. Sections that were not asked for count as empty. */
+    /** Parses the response. Sections that were not requested are treated as empty. */
     static ServerInfo parse(String text) {
         Map<String, String> values = new HashMap<>();
         long keys = 0;
@@ -183,8 +183,8 @@ record ServerInfo(
                 ? null
                 : new HostPort(f.text("master_host"), (int) f.number("master_port", 0));
         long offset = f.number("master_repl_offset", 0);
-        // Who has begun to take a copy of another history doesn't count its own any more, and says 1. So does a replica
-        // whose link ended while it was paused. That one has all that it had: a copy begins by removing every key.
+        // A replica that has started a full resync discards its offset and reports 1. So does a replica whose link
+        // closed while it was paused, but that one still has its data, whereas a full resync first removes every key.
         boolean resyncing = syncing || f.flag("loading") || f.flag("async_loading") || keys == 0;
         long processed = primary || (!resyncing && f.number("slave_repl_offset", 0) == 1)
                 ? offset
@@ -226,7 +226,7 @@ record ServerInfo(
                         expiring,
                         f.number("used_memory", 0)
                                 - f.number("mem_not_counted_for_evict", 0)
-                                // What the source sends is there twice for a moment.
+                                // Data from the source is briefly held twice.
                                 - (primary ? 0 : f.number("mem_clients_normal", 0)),
                         f.number("maxmemory", 0),
                         f.text("maxmemory_policy")),
@@ -275,8 +275,9 @@ record ServerInfo(
     }
 
     /**
-     * The server's history, as {@link org.haarbiter.common.model.position.ReplicationOffset} reads it. A server that loaded its data from a file under a
-     * new history, or was never followed, counts nothing: it mustn't look empty. The position is empty while the server takes a copy.
+     * The server's position, in the format of {@link org.haarbiter.common.model.position.ReplicationOffset}. A server
+     * that loaded its data under a new replication ID, or never had a replica, has offset 0 but must not appear empty.
+     * The position is empty during a full resync.
      */
     String position() {
         if (link.syncing() || (memory.keys() == 0 && history.offset() <= 1)) {
@@ -289,8 +290,8 @@ record ServerInfo(
     }
 
     /**
-     * True if the server has reached its memory limit and may drop no key. A primary then refuses every write that needs more memory; a
-     * replica would once promoted.
+     * True if the server has reached its memory limit and cannot evict any key. A primary then rejects every write that
+     * needs more memory; a replica would once promoted.
      */
     boolean outOfMemory() {
         boolean canEvict = memory.policy().startsWith("volatile-")
@@ -300,19 +301,24 @@ record ServerInfo(
     }
 
     /**
-     * True for a replica that holds more than it may as a primary. That means nothing if its primary has the same limit. A full replica
-     * exceeds the limit a little, since its tables and buffers aren't the primary's.
+     * True for a replica that uses more memory than it may as a primary. This is not significant if its primary has the
+     * same limit: a full replica exceeds the limit slightly, since its tables and buffers differ from the primary's.
      */
     boolean isReplicaOverLimit() {
         return !role.primary() && overLimit();
     }
 
-    /** True if memory use exceeds the limit. False while the server takes or reads a copy, since memory then holds two data sets. */
+    /**
+     * True if memory use exceeds the limit. False while syncing or loading, since memory may then hold two data sets.
+     */
     private boolean overLimit() {
         return memory.maxBytes() > 0 && memory.usedBytes() > memory.maxBytes() && !link.syncing() && !loading;
     }
 
-    /** True if the server takes no client's writes, whatever its settings for replicas are. */
+    /**
+     * True if the server is a read-only replica, and so rejects client writes regardless of
+     * {@code min-replicas-to-write}.
+     */
     boolean rejectsWrites() {
         return !role.primary() && role.readOnly();
     }

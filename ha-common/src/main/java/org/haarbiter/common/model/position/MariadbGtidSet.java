@@ -8,12 +8,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * A MariaDB position: for each replication domain, the newest GTID of each server that is known to be in the history. It is written
- * {@code domain-server-sequence,...}, as {@code gtid_binlog_state} has it. Within a domain the history is one line of growing
- * sequence numbers. So a server that has another's newest GTID has everything before it too. The sequence number alone doesn't
- * show that: if two servers both wrote, the server with the larger number may lack what the other has.
+ * A MariaDB position: for each replication domain, the latest GTID of each server known to be in the history. The
+ * format is {@code domain-server-sequence,...}, as in {@code gtid_binlog_state}. Within a domain the history is linear
+ * with increasing sequence numbers, so a server that has another's latest GTID has all earlier ones. Sequence numbers
+ * alone do not prove this: if both servers accepted writes, the one with the higher number may be missing transactions
+ * of the other.
  *
- * <p>A server provisioned from a backup doesn't know the servers that wrote before it. Its position then understates what it has.
+ * <p>A server provisioned from a backup has no record of the servers that wrote before it, so its position understates
+ * its data.
  */
 public final class MariadbGtidSet implements Position {
     private static final Pattern GTID = Pattern.compile("\\d{1,10}-\\d{1,10}-\\d{1,18}");
@@ -69,7 +71,7 @@ public final class MariadbGtidSet implements Position {
         return new MariadbGtidSet(predecessors);
     }
 
-    /** The newest GTID of each domain only, as {@code gtid_slave_pos} and {@code MASTER_GTID_WAIT} write positions. */
+    /** Only the latest GTID of each domain, the format of {@code gtid_slave_pos} and {@code MASTER_GTID_WAIT}. */
     public MariadbGtidSet newest() {
         TreeMap<Long, TreeMap<Long, Long>> heads = new TreeMap<>();
         sequences.forEach((domain, servers) -> {
@@ -92,8 +94,8 @@ public final class MariadbGtidSet implements Position {
     }
 
     /**
-     * Compares by the sequence numbers alone, as a source does. A server made from a backup doesn't know all servers that wrote before
-     * it, and needs only what came since.
+     * Compares only sequence numbers, as a source does. A server provisioned from a backup has no record of earlier
+     * writers, and needs only the transactions since the backup.
      */
     @Override
     public boolean canResumeFrom(Position purged) {
@@ -119,7 +121,10 @@ public final class MariadbGtidSet implements Position {
         return new MariadbGtidSet(difference);
     }
 
-    /** The newest GTIDs of servers of which the other position knows only older GTIDs. The other history went on from there without them. */
+    /**
+     * The latest GTIDs of servers for which the other position has only older GTIDs. The other history diverged at that
+     * point.
+     */
     @Override
     public MariadbGtidSet conflictsWith(Position other) {
         MariadbGtidSet otherSet = cast(other);
@@ -170,7 +175,10 @@ public final class MariadbGtidSet implements Position {
                 "position: '" + other + "' (must be a MariaDB position to be compared with one)");
     }
 
-    /** Counts the sequence numbers that the other position lacks: at least one for each domain whose newest GTID it lacks. */
+    /**
+     * Counts the sequence numbers missing from the other position: at least one per domain whose latest GTID is
+     * missing.
+     */
     @Override
     public long countAheadOf(Position other) {
         long count = 0;

@@ -26,10 +26,12 @@ public final class MysqlGtidSet implements Position {
     /** Key: {@code uuid} or {@code uuid:tag}, lower case. Ranges are sorted, disjoint and not adjacent. */
     private @Nullable Parsed parsed;
 
-    /** The set as {@link #toString} writes it. This or {@link #parsed} is there, and each is made from the other when it is needed. */
+    /**
+     * The result of {@link #toString}. At least one of this and {@link #parsed} is set; the other is derived lazily.
+     */
     private @Nullable String canonicalText;
 
-    /** Its final field lets any thread read what another has parsed. */
+    /** The final field ensures safe publication to other threads. */
     private record Parsed(TreeMap<String, List<Range>> sources) {}
 
     private MysqlGtidSet(TreeMap<String, List<Range>> sources) {
@@ -50,7 +52,7 @@ public final class MysqlGtidSet implements Position {
     }
 
     static MysqlGtidSet parse(String text) {
-        // Most heartbeats bring a new position, which is replaced before any rule has compared it.
+        // Parse lazily: most heartbeats carry a new position that is replaced before any rule compares it.
         String singleLine = text.replace(",\n", ",");
         return isCanonical(singleLine) ? new MysqlGtidSet(singleLine) : new MysqlGtidSet(sources(text));
     }
@@ -120,7 +122,7 @@ public final class MysqlGtidSet implements Position {
             String source = fields[0];
             for (int i = 1; i < fields.length; i++) {
                 String field = fields[i].strip();
-                // Of a hundred thousand ranges none needs to be looked at twice.
+                // Skip the tag regex for ranges; a set may have a hundred thousand.
                 boolean number = !field.isEmpty() && field.charAt(0) <= '9';
                 if (!number && TAG.matcher(field).matches()) {
                     source = fields[0] + ":" + field;
@@ -186,7 +188,7 @@ public final class MysqlGtidSet implements Position {
         return List.copyOf(merged);
     }
 
-    /** Everything that is in this set or the other. */
+    /** Returns the union of both sets. */
     public MysqlGtidSet union(MysqlGtidSet other) {
         TreeMap<String, List<Range>> union = new TreeMap<>(sources());
         other.sources()
@@ -299,7 +301,7 @@ public final class MysqlGtidSet implements Position {
         String uuid = "";
         for (Map.Entry<String, List<Range>> source : sources().entrySet()) {
             String key = source.getKey();
-            // As the server writes it, so that no text is longer than the one that it was read from.
+            // Use the server's format for tags, so that the output is never longer than the parsed input.
             boolean tagged = !uuid.isEmpty() && key.startsWith(uuid);
             text.append(text.isEmpty() || tagged ? "" : ",").append(tagged ? key.substring(uuid.length()) : key);
             uuid = key.substring(0, UUID_LENGTH);

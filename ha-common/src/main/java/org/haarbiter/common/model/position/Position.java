@@ -4,35 +4,35 @@ import java.util.Collection;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * How far a server's history goes. Positions are partially ordered: two servers that both took writes have positions of
- * which neither covers the other. Implementations are immutable, and {@code toString} gives the engine's own form in a
- * canonical order, so that equal positions have equal texts.
+ * A position in a server's history. Positions are partially ordered: if two servers both accepted writes, neither
+ * position covers the other. Implementations are immutable, and {@code toString} returns the engine's format in
+ * canonical order, so that equal positions have equal strings.
  */
 public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, ReplicationOffset, StreamOffsets {
     /**
-     * The longest text of a position in a sentence: some hundred MySQL ranges. Nobody reads more, and no agent must fill a log of
-     * sentences with its position.
+     * The maximum length of a position in a message, enough for a few hundred MySQL ranges. Keeps messages readable and
+     * prevents an agent from flooding a log with its position.
      */
     int MAX_DISPLAY_LENGTH = 2_000;
 
     /**
-     * True where this history holds everything of the other's.
+     * Whether this history contains all of the other.
      *
-     * @throws IllegalArgumentException where the other is of another kind
+     * @throws IllegalArgumentException if the other is of a different kind
      */
     boolean covers(Position other);
 
     /**
-     * The part of this history that the other lacks, in the engine's own form; empty where the other covers this.
+     * The part of this history that is missing from the other; empty if the other covers this.
      *
-     * @throws IllegalArgumentException where the other is of another kind
+     * @throws IllegalArgumentException if the other is of a different kind
      */
     Position minus(Position other);
 
     /**
-     * True if a server with this history can go on as a replica of a source that has purged the given history.
+     * Whether a server with this history can replicate from a source that has purged the given history.
      *
-     * @throws IllegalArgumentException where the other is of another kind
+     * @throws IllegalArgumentException if the other is of a different kind
      */
     default boolean canResumeFrom(Position purged) {
         return covers(purged);
@@ -45,53 +45,55 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
     long transactions();
 
     /**
-     * How many transactions, as {@link #transactions} counts them, this history has and the other lacks.
+     * The number of transactions, as counted by {@link #transactions}, that are in this history but not in the other.
      *
-     * @throws IllegalArgumentException where the other is of another kind
+     * @throws IllegalArgumentException if the other is of a different kind
      */
     default long countAheadOf(Position other) {
         return minus(other).transactions();
     }
 
     /**
-     * The evidence that this history isn't a part of the other's, although the other {@linkplain #covers covers} it. A server that lost
-     * the end of its log gives the same numbers to other transactions. Empty if there is no evidence.
+     * Evidence that this history has diverged from the other, although the other {@linkplain #covers covers} it; empty
+     * if there is none. A server that lost the tail of its log reuses the same numbers for different transactions.
      *
-     * @param other the applied position of a server whose history is complete up to there; this must be such a position, too
-     * @throws IllegalArgumentException where the other is of another kind
+     * @param other the applied position of a server whose history is complete up to it; the same must hold for this
+     *     position
+     * @throws IllegalArgumentException if the other is of a different kind
      */
     default Position conflictsWith(Position other) {
         return minus(this);
     }
 
     /**
-     * The part of this position that a server no longer has at a later position, because its log was reset. The server gives the same
-     * numbers to other transactions from then on. Empty if its history has gone on, and for engines that begin a history of another name
-     * after a reset.
+     * The part of this position that a server no longer has at a later position, because its log was reset. The server
+     * then reuses the same numbers for different transactions. Empty if the history is continuous, and for engines that
+     * start a new history ID after a reset.
      *
-     * @throws IllegalArgumentException where the other is of another kind
+     * @throws IllegalArgumentException if the other is of a different kind
      */
     default Position lostIn(Position later) {
         return minus(this);
     }
 
     /**
-     * The part of this history that clients can have been promised: what these servers wrote, and what the floor has. The rest came
-     * from elsewhere: a statement on a replica, another replication channel. Engines whose positions don't name a writer give all.
+     * The part of this history that may have been acknowledged to clients: the floor, plus the transactions of the
+     * given writers. The rest has another origin, such as a statement on a replica or another replication channel.
+     * Engines whose positions do not identify the writer return the whole history.
      *
-     * @param writers the lasting identities of the servers that may have taken writes. If one of them isn't valid in a position, the
-     *     whole history counts as promised
-     * @param floor the position that was known to be promised before these servers took writes
-     * @throws IllegalArgumentException where the floor is of another kind
+     * @param writers the persistent identities of the servers that may have accepted writes. If any is not valid in a
+     *     position, the whole history is returned
+     * @param floor the position known to be guaranteed before these servers accepted writes
+     * @throws IllegalArgumentException if the floor is of a different kind
      */
     default Position guaranteedPart(Collection<String> writers, Position floor) {
         return this;
     }
 
-    /** True for the position before everything. */
+    /** Whether the history is empty. */
     boolean isEmpty();
 
-    /** The position's text for a sentence: as {@code toString} has it, but cut if it is longer than {@link #MAX_DISPLAY_LENGTH}. */
+    /** Returns {@code toString} truncated to {@link #MAX_DISPLAY_LENGTH}, for messages. */
     default String abbreviated() {
         return TextSanitizer.truncate(toString(), MAX_DISPLAY_LENGTH);
     }

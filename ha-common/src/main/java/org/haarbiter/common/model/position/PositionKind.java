@@ -2,7 +2,7 @@ package org.haarbiter.common.model.position;
 
 import org.jspecify.annotations.Nullable;
 
-/** How the positions of an engine are written and compared. Rules look at this, never at an engine's name. */
+/** How an engine's positions are formatted and compared. Rules depend on this, never on the engine name. */
 public enum PositionKind {
     /** MySQL GTID sets: {@code uuid:1-5:7,uuid:tag:1-3}. */
     MYSQL_GTID,
@@ -10,12 +10,12 @@ public enum PositionKind {
     MARIADB_GTID,
     /** Redis replication IDs and offsets: {@code ID:OFFSET,OLD-ID:OFFSET}. */
     REPLICATION_OFFSET,
-    /** How far the partitions of a message stream were applied: {@code orders-0:1234,orders-1:99}. */
+    /** The applied offsets of a message stream's partitions: {@code orders-0:1234,orders-1:99}. */
     STREAM_OFFSETS;
 
     /**
-     * The most acknowledgements a commit can be made to wait for; MariaDB's semi-sync knows only one. 0 where the server acknowledges
-     * without waiting for any, as Redis and Elasticsearch clusters do.
+     * The maximum number of acks that a commit can wait for. MariaDB semi-sync supports only one. 0 if the server never
+     * waits for acks, as with Redis and Elasticsearch clusters.
      */
     public int maxRequiredAcks() {
         return switch (this) {
@@ -26,7 +26,7 @@ public enum PositionKind {
     }
 
     /**
-     * True if a primary of this kind can be made to refuse writes while too few replicas are attached, as Redis does by
+     * Whether a primary can be made to reject writes while too few replicas are attached, as with Redis
      * {@code min-replicas-to-write}.
      */
     public boolean supportsMinReplicas() {
@@ -34,14 +34,14 @@ public enum PositionKind {
     }
 
     /**
-     * True if members get the primary's writes from a message stream that outlives the primary, and not from the primary itself.
-     * A member that has applied the whole stream lacks nothing, and no member follows another.
+     * Whether members consume writes from a message stream that outlives the primary, instead of replicating from each
+     * other. A member that has applied the whole stream is missing nothing.
      */
     public boolean streamed() {
         return this == STREAM_OFFSETS;
     }
 
-    /** The reason why no group of such servers can be lossless; null if a group can be. */
+    /** Why groups of this kind cannot be lossless; null if they can. */
     public @Nullable String losslessUnsupportedReason() {
         return maxRequiredAcks() == 0 && !streamed()
                 ? "the server acknowledges writes without waiting for replicas, so its group can't be lossless (must be bounded"
@@ -50,7 +50,7 @@ public enum PositionKind {
     }
 
     /**
-     * The meaning of this number of acknowledgers to a client, as part of a sentence.
+     * Describes what this number of required acks means for clients, as a sentence fragment.
      *
      * @param count 0 or more
      */
@@ -73,17 +73,17 @@ public enum PositionKind {
     }
 
     /**
-     * True if a server that follows a source without a common history discards its own data and copies the source's by itself. Redis
-     * does so. The server's data must be saved before.
+     * Whether a replica that shares no history with its source automatically discards its data in a full resync, as
+     * Redis does. Its data must be saved first.
      */
     public boolean resyncsAutomatically() {
         return this == REPLICATION_OFFSET;
     }
 
     /**
-     * Reads a position as the engine prints it; an empty text is the position before everything.
+     * Parses a position in the engine's format; an empty string is the empty history.
      *
-     * @throws IllegalArgumentException naming the text and what was expected
+     * @throws IllegalArgumentException with the text and the expected format
      */
     public Position parse(String text) {
         return switch (this) {
@@ -94,7 +94,10 @@ public enum PositionKind {
         };
     }
 
-    /** True if positions name transactions, as in MySQL and MariaDB. Such positions show what a server holds, also after a restart. */
+    /**
+     * Whether positions identify transactions, as in MySQL and MariaDB. Such positions describe a server's data even
+     * after a restart.
+     */
     public boolean gtidBased() {
         return !resyncsAutomatically() && !streamed();
     }

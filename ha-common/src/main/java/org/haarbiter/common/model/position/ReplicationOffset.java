@@ -6,20 +6,20 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
- * A Redis position: the history by its replication ID, and how many bytes of its replication stream the server has. Redis starts a
- * new history with each promotion, and remembers the previous history. So a position has up to two parts, the present history first:
- * {@code ID:OFFSET,OLD-ID:OFFSET}, as {@code master_replid:master_repl_offset} and
- * {@code master_replid2:second_repl_offset - 1} of {@code INFO replication}.
+ * A Redis position: a history's replication ID and the offset in its replication stream. Redis starts a new history at
+ * each promotion and remembers the previous one, so a position has up to two parts, current history first:
+ * {@code ID:OFFSET,OLD-ID:OFFSET}. These are {@code master_replid:master_repl_offset} and
+ * {@code master_replid2:second_repl_offset - 1} from {@code INFO replication}.
  *
- * <p>Offsets of unrelated histories say nothing: neither covers the other. A history that a server went through and has forgotten
- * since can't be seen. So the server's data may be underestimated, never overestimated.
+ * <p>Offsets of unrelated histories are not comparable: neither covers the other. Histories that the server no longer
+ * remembers are invisible, so its data may be underestimated but never overestimated.
  */
 public final class ReplicationOffset implements Position {
     private static final Pattern PART = Pattern.compile("[0-9a-f]{1,40}:(\\d{1,18}-)?\\d{1,18}");
 
     /**
-     * The longest text of a position: some 60 histories. If a server was promoted again and again, a group's log may know a few more
-     * histories than the server.
+     * The maximum length of a position, about 60 histories. After repeated promotions, a group's log may record a few
+     * more histories than the server does.
      */
     private static final int MAX_LENGTH = 4_000;
 
@@ -77,9 +77,9 @@ public final class ReplicationOffset implements Position {
                     "position: '" + other + "' (must be a Redis replication offset to be compared with one)");
         }
         List<Part> difference = new ArrayList<>();
-        // An offset counts from the beginning of the oldest history: whoever has a newer one so far has the older ones
-        // so
-        // far, too, even where it went over to the newer one early and remembers less of the older.
+        // Offsets count from the start of the oldest history. A server that has a newer history up to an offset also
+        // has the older ones up to that offset, even if it switched to the newer one early and records less of the
+        // older.
         long coveredOffset = 0;
         for (Part part : parts) {
             coveredOffset = Math.max(coveredOffset, otherOffset.endOffset(part.id()));
@@ -91,7 +91,7 @@ public final class ReplicationOffset implements Position {
         return new ReplicationOffset(difference);
     }
 
-    /** The offset up to which this position holds a history; 0 if it isn't known to hold any of that history. */
+    /** The offset up to which this position contains a history; 0 if it is not known to contain any of it. */
     private long endOffset(String id) {
         return parts.stream()
                 .filter(part -> part.id().equals(id))

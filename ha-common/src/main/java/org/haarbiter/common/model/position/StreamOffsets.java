@@ -6,9 +6,10 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * The position in a message stream: for each partition the number of the newest applied message, written
- * {@code orders-0:1234,orders-1:99}. Messages within a partition are ordered, so a server that has a message has all earlier ones.
- * Applying the same messages twice changes nothing. So the messages that one server has beyond another never conflict with it.
+ * A position in a message stream: the number of the last applied message of each partition, formatted as
+ * {@code orders-0:1234,orders-1:99}. Messages within a partition are ordered, so a server that has a message has all
+ * earlier ones. Applying a message is idempotent, so the extra messages of one server never conflict with another
+ * server.
  */
 public final class StreamOffsets implements Position {
     private static final Pattern OFFSET = Pattern.compile("[^:;\\s]+:\\d{1,18}");
@@ -46,7 +47,7 @@ public final class StreamOffsets implements Position {
         return other.minus(this).isEmpty();
     }
 
-    /** The partitions in which this position has newer messages than the other, each with its newest. */
+    /** The partitions in which this position is ahead of the other, with this position's offsets. */
     @Override
     public StreamOffsets minus(Position other) {
         TreeMap<String, Long> otherOffsets = offsetsOf(other);
@@ -59,7 +60,7 @@ public final class StreamOffsets implements Position {
         return new StreamOffsets(difference);
     }
 
-    /** The number of messages that this position has and the other lacks. */
+    /** The number of messages that are in this position but not in the other. */
     @Override
     public long countAheadOf(Position other) {
         TreeMap<String, Long> otherOffsets = offsetsOf(other);

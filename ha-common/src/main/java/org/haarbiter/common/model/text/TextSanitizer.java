@@ -2,7 +2,7 @@ package org.haarbiter.common.model.text;
 
 import java.util.regex.Pattern;
 
-/** Makes foreign texts safe for a terminal or a log: no text may clear the screen, or write a line of its own there. */
+/** Makes untrusted text safe for a terminal or a log, so that it cannot clear the screen or forge a line. */
 public final class TextSanitizer {
     private static final Pattern TLS_RECORD = Pattern.compile("(not an SSL/TLS record): \\p{XDigit}*");
 
@@ -39,18 +39,21 @@ public final class TextSanitizer {
         return clean == null ? text : clean.toString();
     }
 
-    /** The text without the bytes that Netty quotes from a client that speaks in the clear to a TLS port. They may hold its token. */
+    /**
+     * Removes the bytes that Netty quotes when a client sends plaintext to a TLS port. They may contain the client's
+     * token.
+     */
     public static String redactTlsRecord(String text) {
         return TLS_RECORD.matcher(text).replaceAll("$1 (TLS is set at one end only)");
     }
 
-    /** The text itself if it is no longer than the limit, which is 4 or more; otherwise its beginning, and dots. */
+    /** Truncates the text to {@code maxLength} characters (4 or more), including a trailing ellipsis. */
     public static String truncate(String text, int maxLength) {
         if (text.length() <= maxLength) {
             return text;
         }
         int end = maxLength - 3;
-        // Half a surrogate pair isn't UTF-8.
+        // Half a surrogate pair cannot be encoded as UTF-8.
         return text.substring(0, Character.isHighSurrogate(text.charAt(end - 1)) ? end - 1 : end) + "...";
     }
 

@@ -20,7 +20,9 @@ import org.jspecify.annotations.Nullable;
 public final class AddressCommands {
     private AddressCommands() {}
 
-    /** Accepts only addresses that are still as the operator saw them, and that leave each member of the group with its own. */
+    /**
+     * Accepts the addresses only if they are unchanged since the operator saw them and remain unique within the group.
+     */
     static CommandOutcome confirm(GroupSnapshot snapshot, Group group, AdminCommand.ConfirmAddresses command) {
         SortedMap<String, Move> moves = CommandArguments.moves(command);
         SortedMap<String, HostPort> unconfirmed = snapshot.unconfirmedAddresses();
@@ -60,10 +62,10 @@ public final class AddressCommands {
     }
 
     /**
-     * Rejects a new address that belongs to a member of another group. A member that reports a new address itself has vacated its old
-     * one; otherwise two groups, which are confirmed one at a time, could never swap addresses.
+     * Rejects a new address that belongs to a member of another group. A member that reports a new address itself has
+     * vacated its old one; otherwise two groups, which are confirmed one at a time, could never swap addresses.
      *
-     * @param snapshots the view of a group, by name; called only for groups that have one of the addresses
+     * @param snapshots supplies a group's snapshot by name; called only for groups that have one of the addresses
      * @return null if there is no collision
      */
     public static @Nullable CommandOutcome findCollision(

@@ -29,8 +29,8 @@ import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Parses the arguments of commands into the types of the replicated state. Every method throws {@link InvalidCommandException} for a
- * malformed argument; none looks at the state. Stateless.
+ * Parses command arguments into the types of the replicated state. Every method throws {@link InvalidCommandException}
+ * for a malformed argument; none reads the state. Stateless.
  */
 public final class CommandArguments {
     private CommandArguments() {}

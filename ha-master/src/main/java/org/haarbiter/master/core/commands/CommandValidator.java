@@ -152,7 +152,7 @@ public final class CommandValidator {
                                 + before.describe(group.positionKind()) + ")");
     }
 
-    /** A policy with an operator's changes, or the reason why that policy can't be promised. */
+    /** A policy with an operator's changes applied, or the reason why it is invalid. */
     private record PolicyResult(@Nullable Policy policy, String problem) {}
 
     private static PolicyResult applyPolicyChange(
@@ -250,7 +250,10 @@ public final class CommandValidator {
                                 + (snapshot.reports().isEmpty() ? "" : "; it is adopted by what its agents report"));
     }
 
-    /** The reason why members can't be taken for gone: their agents are heard, or may be in a moment. Null if the members are gone. */
+    /**
+     * The reason why the members cannot be considered gone: their agents are reporting or have not timed out yet. Null
+     * if they are gone.
+     */
     static @Nullable String whyStillActive(GroupSnapshot snapshot, SortedSet<String> members) {
         List<String> reporting = members.stream().filter(snapshot::isFresh).toList();
         if (!reporting.isEmpty()) {

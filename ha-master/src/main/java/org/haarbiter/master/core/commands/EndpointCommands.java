@@ -10,23 +10,23 @@ import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 
-/** Judges operators' commands about groups of endpoints. A refusal says what is wrong and changes nothing. */
+/** Validates commands on endpoint groups. Stateless. */
 final class EndpointCommands {
     private EndpointCommands() {}
 
-    /** The orders that can be given for an endpoint. */
+    /** The manual overrides of an endpoint. */
     enum Action {
         /** No clients are sent to the endpoint. */
         DRAIN,
         /** Ends the drain. */
         UNDRAIN,
-        /** The endpoint stays in or out, as it is now. */
+        /** Pins the endpoint to its current state, up or down. */
         FREEZE,
-        /** The endpoint is in, and stays in. */
+        /** Forces the endpoint up. */
         FORCE_UP,
-        /** The endpoint is out, and stays out. */
+        /** Forces the endpoint down. */
         FORCE_DOWN,
-        /** Ends any of the three holds. */
+        /** Clears {@code FREEZE}, {@code FORCE_UP} or {@code FORCE_DOWN}. */
         CLEAR
     }
 

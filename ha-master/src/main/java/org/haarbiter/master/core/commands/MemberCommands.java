@@ -28,13 +28,14 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
 
-/** Judges operators' commands about members: out of service and back, rebuild, and removal. */
+/** Validates commands on members: fence, unfence, downtime, rebuild and removal. */
 final class MemberCommands {
     private MemberCommands() {}
 
     /**
-     * Judges the removal of a member. A follower may have acknowledged writes that no other replica has yet, but the primary has them.
-     * So once only the other replicas are attached, a member that holds the primary's position of that moment lacks nothing.
+     * Validates the removal of a member. A replica may have acknowledged writes that no other replica has yet, but the
+     * primary has them. So once only the other replicas are attached, a member that has reached the primary's position
+     * at that moment is missing nothing.
      */
     static CommandOutcome removeMember(GroupSnapshot snapshot, Group group, AdminCommand.RemoveMember command) {
         String name = command.member();
@@ -292,8 +293,8 @@ final class MemberCommands {
     }
 
     /**
-     * The member for a server of this engine that is heard but isn't in the group. The server was away when the group was adopted, or
-     * was removed, and has other data.
+     * Creates a member for a reporting server of this engine that is not in the group. The server was down when the
+     * group was adopted, or was removed, and has different data.
      */
     private static @Nullable Member newMember(GroupSnapshot snapshot, @Nullable ReceivedReport lastReport) {
         Group group = snapshot.adopted();
@@ -302,7 +303,7 @@ final class MemberCommands {
                 : Member.of(lastReport.report(), MembershipStatus.OUT_OF_SYNC);
     }
 
-    /** Describes the transactions that only this member holds, and whether a client may have seen them acknowledged. */
+    /** Describes the member's errant transactions, and whether they may have been acknowledged to a client. */
     private static SortedMap<String, String> errantTransactions(
             GroupSnapshot snapshot, Group group, ReceivedReport lastReport) {
         TreeMap<String, String> evidence = new TreeMap<>();

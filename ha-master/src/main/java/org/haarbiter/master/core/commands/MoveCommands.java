@@ -14,8 +14,9 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Judges the steps by which a group moves between two clusters. The new cluster reserves it, the old one releases it, and the new one
- * takes it over. At most one of them answers the agents at any time. In between the primary goes on as it does without masters.
+ * Validates the steps that move a group between two arbiter clusters. The new cluster reserves it, the old one releases
+ * it, and the new one takes it over. At most one of them responds to the agents at any time. In between, the primary
+ * behaves as it does on quorum loss.
  */
 final class MoveCommands {
     private MoveCommands() {}
@@ -49,7 +50,7 @@ final class MoveCommands {
         return ownerChanged(snapshot, command.to(), group.epoch(), command, "is released to cluster " + command.to());
     }
 
-    /** An operator's order that the other cluster wouldn't know of; null if there is none. */
+    /** Describes an operator override that the other arbiter cluster would not inherit; null if there is none. */
     private static @Nullable String activeOverride(GroupSnapshot snapshot, Group.Maintenance maintenance) {
         if (snapshot.pause() != null) {
             return "a pause";
@@ -79,7 +80,10 @@ final class MoveCommands {
                 "is taken over from cluster " + snapshot.fleet().ownerCluster());
     }
 
-    /** Calls a move to these masters off. Without one, ends the other cluster's claim, once the agents report here no more. */
+    /**
+     * Cancels a move to this arbiter cluster. If there is none, clears the other cluster's ownership once the agents
+     * stop reporting here.
+     */
     static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {
         if (snapshot.fleet().registered() != null) {
             return CommandOutcome.accepted(
@@ -100,7 +104,7 @@ final class MoveCommands {
                         "is left to no other cluster: it is adopted if its agents report here");
     }
 
-    /** The newest epoch that an agent of the group knows. */
+    /** The highest epoch that any agent of the group reports. */
     private static long newestEpoch(GroupSnapshot snapshot) {
         long epoch = 0;
         for (ReceivedReport lastReport : snapshot.reports().values()) {

@@ -12,11 +12,11 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
 
-/** Judges operators' commands about a data centre as a whole. */
+/** Validates commands on a whole site. */
 public final class SiteCommands {
     private SiteCommands() {}
 
-    /** The refusal for an unknown data centre; null if the data centre exists. */
+    /** Returns a rejection if the site is unknown; otherwise null. */
     private static @Nullable CommandOutcome rejectUnknownSite(ClusterState state, String site) {
         TreeSet<String> sites = sites(state);
         return sites.contains(site) || !state.site(site).equals(SiteState.DEFAULT)
@@ -74,7 +74,7 @@ public final class SiteCommands {
                         message(site, action, current));
     }
 
-    /** Every site in which the log knows a member. */
+    /** Every site that has a member in the replicated state. */
     static TreeSet<String> sites(ClusterState state) {
         TreeSet<String> sites = new TreeSet<>();
         for (Group group : state.groups().values()) {

@@ -32,7 +32,7 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
-/** Judges operators' commands that let another member take over from the primary, now or later. */
+/** Validates commands that replace the primary, immediately or at a scheduled time. */
 final class SwitchCommands {
     private SwitchCommands() {}
 
@@ -73,7 +73,7 @@ final class SwitchCommands {
                         "group '" + group.name() + "': the " + scheduled.describe() + " is cancelled");
     }
 
-    /** Why this server can't take writes now, whatever it holds; null where it can. */
+    /** The reason why this server cannot become writable now, regardless of its position; null if it can. */
     private static @Nullable String promotionBlocker(GroupSnapshot snapshot, String member) {
         ReceivedReport lastReport = snapshot.reportOf(member);
         if (lastReport == null) {
@@ -107,7 +107,7 @@ final class SwitchCommands {
                 : null;
     }
 
-    /** True if a switch is under way, and is still too young to be superseded without a target or an accepted loss. */
+    /** True if a switch is in progress and too recent to be superseded without a target or accepted data loss. */
     private static boolean switchJustStarted(GroupSnapshot snapshot, Group group) {
         return !(group.phase() instanceof Phase.Steady)
                 && snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
@@ -137,7 +137,7 @@ final class SwitchCommands {
             }
         }
         if (!command.acceptDataLoss()) {
-            // Fenced for nothing the primary would be an outage that nobody had before.
+            // Fencing the primary for a failover that cannot complete would cause an outage.
             String failoverBlocker =
                     target == null ? Readiness.of(snapshot).firstBlocker() : Readiness.blockerFor(snapshot, target);
             if (failoverBlocker != null) {
@@ -172,7 +172,7 @@ final class SwitchCommands {
         if (member == null) {
             return CommandOutcome.rejected(command.member() + " isn't part of group '" + group.name() + "' yet");
         }
-        // A person supersedes every phase: a switch that gets nowhere must not keep its own way out shut.
+        // An operator can supersede any phase; otherwise a stalled switch would block its own remedy.
         boolean switching = !(group.phase() instanceof Phase.Steady);
         if (command.member().equals(group.primary())
                 && !switching
@@ -180,7 +180,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected(
                     command.member() + " is the primary of group '" + group.name() + "' already");
         }
-        // Whether the one that wrote last holds everything is proved once it is cut off.
+        // Whether the last writer has all transactions is proved after it is sealed.
         boolean lastWriter = switching
                 && command.member().equals(group.history().writerHistory().lastWritable());
         if (member.status() == MembershipStatus.OUT_OF_SYNC && !command.acceptDataLoss() && !lastWriter) {
@@ -237,7 +237,7 @@ final class SwitchCommands {
                         .anyMatch(
                                 lastReport -> source.equals(lastReport.report().address()));
         if (!sourceReported && !command.acceptDataLoss()) {
-            // A master that was started just now may not have heard of it yet.
+            // A newly started master may not have received the source's heartbeat yet.
             return CommandOutcome.rejected(
                     command.member() + " follows " + source
                             + ", of which nothing is heard, so it isn't known what that one holds (--accept-data-loss overrides)");
@@ -247,7 +247,7 @@ final class SwitchCommands {
                     + " was restarted and may have dropped acknowledged writes, which others may hold"
                     + " (--accept-data-loss overrides)");
         }
-        // It is opened as it is: nobody waits for its applier here.
+        // Adoption enables writes immediately, without waiting for the applier.
         Position unapplied = target.received().minus(target.applied());
         if (!target.report().writable() && !unapplied.isEmpty() && !command.acceptDataLoss()) {
             return CommandOutcome.rejected(
@@ -256,7 +256,7 @@ final class SwitchCommands {
         }
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             String member = lastReport.report().member();
-            // Whoever follows an open primary has nothing that it lacks.
+            // A replica of a writable primary has no transactions that the primary is missing.
             boolean replicatesFromTarget = target.report().writable()
                     && target.report().address().equals(lastReport.report().source());
             if (!replicatesFromTarget
@@ -274,7 +274,7 @@ final class SwitchCommands {
             }
             if (!lastReport.report().member().equals(command.member())
                     && lastReport.report().writable()
-                    // A member that an outdated log has lost sight of was fenced when its lease expired.
+                    // An unreachable member in an outdated log was fenced when its lease expired.
                     && (snapshot.group() == null || snapshot.isFresh(member))) {
                 return CommandOutcome.rejected(lastReport.report().member() + " takes writes; make it read-only first");
             }
@@ -308,7 +308,7 @@ final class SwitchCommands {
                 : SwitchoverInitiator.prepare(snapshot, best, command.actor(), command.reason());
     }
 
-    /** Judges a drill, which is allowed only if nothing else is wrong. A drill must not turn a weakness into an outage. */
+    /** Validates a drill. It requires a fully healthy group, so that it cannot turn a degraded state into an outage. */
     static CommandOutcome drill(GroupSnapshot snapshot, Group group, AdminCommand command) {
         boolean kill = command instanceof AdminCommand.DrillKill;
         DrillPolicy allowed = group.policy().drills();
@@ -357,7 +357,7 @@ final class SwitchCommands {
                         "drill: the server of " + group.primary() + " is killed");
     }
 
-    /** The first thing that a group lacks to bear a fault; null for nothing. */
+    /** The first reason why the group is not fully healthy; null if there is none. */
     private static @Nullable String healthProblem(GroupSnapshot snapshot, Group group) {
         if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
             return group.primary() + " isn't well";

@@ -22,14 +22,16 @@ import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan of a manual switch that would start now. The switch is judged like a real one, but nothing is done.
+ * The plan for a manual switch that would start now. It is validated like a real switch, but has no effect.
  *
- * @param switchover whether the primary is drained first; otherwise it is replaced as if it were lost
- * @param target the member that would take over, as far as that can be known before replicas are cut off; null if none would
- * @param accepted whether the switch would begin
- * @param message the answer that the operator would get
- * @param candidates all other members, the best first
- * @param simulate the group once the switch is done and its old primary, if well, follows; null if the switch wouldn't begin
+ * @param switchover whether the primary is drained first; otherwise it is replaced as if it had failed
+ * @param target the member that would be promoted, as far as is known before the replicas are sealed; null if there is
+ *     none
+ * @param accepted whether the switch would start
+ * @param message the response that the operator would get
+ * @param candidates all other members, best first
+ * @param simulate the group after the switch, with the old primary as a replica if it is healthy; null if the switch
+ *     would not start
  */
 public record SwitchPlan(
         boolean switchover,
@@ -47,20 +49,21 @@ public record SwitchPlan(
     }
 
     /**
-     * A member that could take over.
+     * A possible successor of the primary.
      *
-     * @param rejection the reason why the member can't take over; empty if it can
-     * @param electable whether the member may be chosen automatically; other members must be named
-     * @param missing how much the primary was heard to have that this member hasn't received; -1 if either of them wasn't heard
+     * @param rejection the reason why the member cannot be promoted; empty if it can
+     * @param electable whether the member may be selected automatically; otherwise an operator must name it
+     * @param missing how far this member's received position is behind the primary's last reported one; -1 if either
+     *     has not reported
      */
     public record Candidate(Member member, String rejection, boolean electable, long missing) {}
 
     /**
-     * Makes a plan.
+     * Creates a plan.
      *
-     * @param snapshot the view of an adopted group
-     * @param failover whether the primary is to be replaced as if it were lost, even if it is well
-     * @param target the member that is to take over; null for the best
+     * @param snapshot the snapshot of an adopted group
+     * @param failover whether to replace the primary as if it had failed, even if it is healthy
+     * @param target the member to promote; null for the best candidate
      */
     public static SwitchPlan of(ClusterState state, GroupSnapshot snapshot, boolean failover, @Nullable String target) {
         Group group = snapshot.adopted();
@@ -129,7 +132,7 @@ public record SwitchPlan(
                 lastReport == null || primary == null ? -1 : primary.received().countAheadOf(lastReport.received()));
     }
 
-    /** The group after the switch, computed from the very entries that the switch would write. */
+    /** The group after the switch, computed by applying the entries that the switch would write. */
     private static @Nullable Group simulate(
             ClusterState state, GroupSnapshot snapshot, boolean switchover, String target) {
         Group group = snapshot.adopted();

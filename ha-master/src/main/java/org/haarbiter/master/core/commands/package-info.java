@@ -1,4 +1,4 @@
-/** The commands that operators may give, and the checks whether a command can be carried out now. */
+/** Validates operator commands and turns them into log entries. */
 @NullMarked
 package org.haarbiter.master.core.commands;
 

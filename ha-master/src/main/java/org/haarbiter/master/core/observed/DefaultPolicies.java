@@ -7,19 +7,20 @@ import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The policies that groups get when they are adopted.
+ * The policies that groups get on adoption.
  *
- * @param semiSync the policy for groups whose commits can be made to wait for acknowledgements
- * @param asynchronous the policy for groups whose commits can't wait, as with Redis; never lossless
- * @param streamed the policy for groups whose members get the writes from a message stream, as clusters of Elasticsearch do
+ * @param semiSync the policy for groups whose commits can wait for acks
+ * @param asynchronous the policy for groups whose commits cannot wait, such as Redis; never lossless
+ * @param streamed the policy for groups whose members consume writes from a message stream, such as Elasticsearch
+ *     clusters
  */
 public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy streamed) {
 
-    /** A policy that loses at most ten seconds of writes. When no replica is left, writes go on after a while. */
+    /** Loses at most ten seconds of writes. If no replica is left, writes continue after a timeout. */
     public static final Policy ASYNCHRONOUS =
             new Policy(Durability.BOUNDED, 10_000, 0, NoSyncReplicaPolicy.DEGRADE, Policy.DEFAULT_PRIORITY);
 
-    /** Refuses a promise that nobody could keep. */
+    /** Rejects a durability that asynchronous replication cannot provide. */
     public DefaultPolicies {
         String problem = problem(PositionKind.REPLICATION_OFFSET, asynchronous.durability());
         if (problem != null) {
@@ -27,12 +28,12 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
         }
     }
 
-    /** The usual promise for all groups to which it can be made. */
+    /** Uses the given policy for every kind of group that supports it. */
     public static DefaultPolicies of(Policy policy) {
         return new DefaultPolicies(policy, policy.durability() == Durability.LOSSLESS ? ASYNCHRONOUS : policy, policy);
     }
 
-    /** Why groups with such positions can't be promised this; null where they can. */
+    /** The reason why groups with this position kind cannot have this durability; null if they can. */
     public static @Nullable String problem(PositionKind kind, Durability durability) {
         return durability == Durability.LOSSLESS ? kind.losslessUnsupportedReason() : null;
     }

@@ -8,9 +8,12 @@ import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
-/** Finds reasons against the promotion of a member, whatever data it holds. Stateless. */
+/** Finds promotion blockers that do not depend on a member's position. Stateless. */
 public final class EligibilityCheck {
-    /** An agent has tried the other members' servers once its own server has run for this long. It tries them twice a minute. */
+    /**
+     * After its server has run for this long, an agent has checked connectivity to the other members. It checks twice a
+     * minute.
+     */
     private static final long CONNECTIVITY_CHECK_NANOS = Timeouts.nanos(60_000);
 
     private EligibilityCheck() {}
@@ -23,7 +26,10 @@ public final class EligibilityCheck {
         return ineligibleReason(snapshot, member) == null;
     }
 
-    /** The reason against a member's automatic promotion, whatever data it holds, with the remedy; null if there is none. */
+    /**
+     * The reason against a member's automatic promotion, regardless of its position, with the remedy; null if there is
+     * none.
+     */
     public static @Nullable String ineligibleReason(GroupSnapshot snapshot, Member member) {
         String forbidden = forbiddenReason(snapshot, member);
         return forbidden != null
@@ -32,8 +38,8 @@ public final class EligibilityCheck {
     }
 
     /**
-     * True if the member's only flaw is that it refuses the replicas' account, as every other possible candidate does. The member is
-     * then better than no primary, since its writes may go on without acknowledgement.
+     * True if the member's only blocker is that it rejects the replication account, as every other candidate does.
+     * Promoting it is then better than having no primary, because the policy allows writes without acks.
      */
     private static boolean mayRunWithoutReplicas(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
@@ -43,7 +49,10 @@ public final class EligibilityCheck {
                 && allReplicasRejectAccount(snapshot);
     }
 
-    /** Why a member couldn't do a primary's work, as its own agent or those of the others have found; null where nothing is known. */
+    /**
+     * The reason why a member could not work as primary, according to its own agent or the other agents; null if none
+     * is known.
+     */
     public static @Nullable String promotionBlocker(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
         if (lastReport != null && !lastReport.report().eligibility().blockers().isEmpty()) {
@@ -56,13 +65,16 @@ public final class EligibilityCheck {
     /** True unless a setting of the member's agent or server forbids its automatic promotion. */
     public static boolean isAllowedBySettings(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reports().get(member.name());
-        // What the log has follows the settings while there is a primary: its peers are those that may be promoted.
+        // While there is a primary, the logged flag tracks the setting: its lease peers are the electable members.
         return lastReport == null
                 ? member.electable()
                 : lastReport.report().electable() && (member.electable() || snapshot.primaryExited());
     }
 
-    /** The setting, order or unconfirmed address that forbids a member's automatic promotion; null if there is none. */
+    /**
+     * The setting, operator override or unconfirmed address that forbids a member's automatic promotion; null if there
+     * is none.
+     */
     public static @Nullable String forbiddenReason(GroupSnapshot snapshot, Member member) {
         String name = member.name();
         if (!isAllowedBySettings(snapshot, member)) {
@@ -92,7 +104,10 @@ public final class EligibilityCheck {
                         + " --reason ...')";
     }
 
-    /** The reason why no other member could follow the named member; null if some member could, or hasn't tried. */
+    /**
+     * The reason why no other member could replicate from the named member; null if one could, or none has reported a
+     * failure.
+     */
     private static @Nullable ConnectivityFailure connectivityFailure(GroupSnapshot snapshot, String name) {
         ConnectivityFailure failure = null;
         for (String other : snapshot.adopted().members().keySet()) {
@@ -117,8 +132,9 @@ public final class EligibilityCheck {
     }
 
     /**
-     * True if the member is one of several replicas, and its agent cannot connect to the primary's server. Agents forget that result
-     * when the primary's server exits, so every replica counts as cut off from then until the failover ends.
+     * True if the member is one of several replicas, and its agent cannot connect to the primary's server. Agents
+     * discard that result when the primary's server exits, so every replica counts as cut off from then until the
+     * failover ends.
      */
     private static boolean isCutOffFromPrimary(GroupSnapshot snapshot, String name) {
         ReceivedReport lastReport = snapshot.reports().get(name);
@@ -136,8 +152,8 @@ public final class EligibilityCheck {
     }
 
     /**
-     * True if every replica would refuse the others after taking over. Then the account that they log in with is at fault, not any
-     * replica.
+     * True if every replica would reject the others' logins after promotion. The replication account is then at fault,
+     * not a replica.
      */
     private static boolean allReplicasRejectAccount(GroupSnapshot snapshot) {
         return snapshot.reachableReplicas().stream().allMatch(replica -> {
@@ -147,8 +163,8 @@ public final class EligibilityCheck {
     }
 
     /**
-     * True if every follower runs, and the primary refuses the account that it logs in with. None of the followers comes back by itself
-     * then.
+     * True if every replica is running and the primary rejects its replication account. No replica will then reconnect
+     * automatically.
      */
     public static boolean primaryRejectsReplicas(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();

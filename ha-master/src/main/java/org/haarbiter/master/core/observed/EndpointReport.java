@@ -7,9 +7,9 @@ import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 
 /**
- * One master's findings on the endpoints that it checks. Immutable.
+ * One master's health check results. Immutable.
  *
- * @param groups the findings by group of endpoints; a group that the master hasn't heard of is missing
+ * @param groups the results by endpoint group; a group that the master does not know yet is absent
  */
 public record EndpointReport(SortedMap<String, GroupFindings> groups) {
 
@@ -19,10 +19,11 @@ public record EndpointReport(SortedMap<String, GroupFindings> groups) {
     }
 
     /**
-     * The findings for one group.
+     * The results for one group.
      *
-     * @param setIndex {@link EndpointGroup#setIndex} of the group as it was checked; the findings say nothing about another version
-     * @param findings the findings by endpoint; an endpoint is missing if the master has no finding for it, or no recent one
+     * @param setIndex {@link EndpointGroup#setIndex} of the group as it was checked; the results do not apply to
+     *     another version
+     * @param findings the results by endpoint; an endpoint without a recent result is absent
      */
     public record GroupFindings(long setIndex, SortedMap<String, CheckResult> findings) {
         /** Copies the findings. */
@@ -32,7 +33,8 @@ public record EndpointReport(SortedMap<String, GroupFindings> groups) {
     }
 
     /**
-     * The finding for one endpoint, after the counts of {@link EndpointCheck#rise} and {@link EndpointCheck#fall}.
+     * The result for one endpoint, after applying the {@link EndpointCheck#rise} and {@link EndpointCheck#fall}
+     * thresholds.
      *
      * @param healthy whether the endpoint can be used
      * @param detail the result of the last check, for operators

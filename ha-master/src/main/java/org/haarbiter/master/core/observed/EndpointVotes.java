@@ -12,12 +12,16 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The masters' votes on the endpoints, and the resulting judgements. An endpoint's health changes when a majority of all configured
- * masters has said so lately. A master counts for neither side if it is silent, or reports on a group as it was before it was last
- * set. So a master that is cut off from an endpoint, or from the leader, moves no clients. Confined to the arbiter's thread.
+ * The masters' votes on endpoint health, and the resulting verdicts. An endpoint's health changes when recent votes
+ * from a majority of all configured masters agree. A master abstains if it is unreachable or reports on an earlier
+ * version of the group. So a master that is partitioned from an endpoint, or from the leader, cannot redirect clients.
+ * Confined to the arbiter's thread.
  */
 public final class EndpointVotes {
-    /** The maximum number of endpoints that are judged at once. An entry's size is limited, and the rest is judged after the next report. */
+    /**
+     * Maximum number of verdicts per entry, because entry size is limited. The remainder is evaluated after the next
+     * report.
+     */
     private static final int MAX_PER_ENTRY = 256;
 
     private record Vote(EndpointReport report, long requestedNanos) {}
@@ -29,14 +33,14 @@ public final class EndpointVotes {
     /**
      * Starts without any votes.
      *
-     * @param voteTtlNanos how long a master's report counts after the master was asked
+     * @param voteTtlNanos how long a master's report is valid after it was requested
      */
     public EndpointVotes(Masters masters, long voteTtlNanos) {
         this.masters = masters;
         this.voteTtlNanos = voteTtlNanos;
     }
 
-    /** Discards the reports that were given to an earlier leader. */
+    /** Discards the reports of an earlier term. */
     public void clear() {
         votes.clear();
     }
@@ -61,7 +65,7 @@ public final class EndpointVotes {
         return names;
     }
 
-    /** Each master's current finding on an endpoint; null for a master that reports nothing. */
+    /** Each master's current check result for an endpoint; null for a master without one. */
     public SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
             EndpointGroup group, String endpoint, long nowNanos) {
         TreeMap<String, EndpointReport.@Nullable CheckResult> findings = new TreeMap<>();
@@ -79,7 +83,7 @@ public final class EndpointVotes {
         return findings;
     }
 
-    /** The judgements to decide on, by group and endpoint; empty if nothing changes. */
+    /** The verdicts that change an endpoint's health, by group and endpoint; empty if there are none. */
     public SortedMap<String, SortedMap<String, EndpointGroup.HealthVerdict>> evaluate(
             SortedMap<String, EndpointGroup> groups, long nowNanos) {
         TreeMap<String, SortedMap<String, EndpointGroup.HealthVerdict>> verdicts = new TreeMap<>();

@@ -27,7 +27,7 @@ public final class EpochReports {
         private EpochStamp stamp = EpochStamp.NONE;
         private long probedAfterSequence = -1;
 
-        /** When the agent last appeared, or showed a new stamp or a new answer from any leader. */
+        /** When the agent last appeared, or reported a new stamp or a new response from any leader. */
         private long changedNanos;
 
         private long arrivedNanos;
@@ -63,7 +63,10 @@ public final class EpochReports {
         return newer;
     }
 
-    /** True if an agent of another group with the same name has reported, which it can only do before this master knows the group. */
+    /**
+     * True if an agent of another group with the same name has reported. That is only possible before this master knows
+     * the group.
+     */
     public boolean hasForeignAgent(Group group) {
         return agents.values().stream().anyMatch(agent -> group.isForeign(agent.member, agent.address, agent.stamp));
     }
@@ -73,14 +76,15 @@ public final class EpochReports {
         confirmed = true;
     }
 
-    /** True if the log may be acted on, provided that no agent {@linkplain #unknownTo knows more}. */
+    /** True if decisions may be based on the log, provided that no agent is {@linkplain #unknownTo ahead of it}. */
     public boolean isConfirmed(Group group) {
         return confirmed || enoughReported(group);
     }
 
     /**
-     * True if a failover that the log lacks would have been reported by now. That takes stamps from half of the primary and its replicas,
-     * including a replica. An agent without a stamp may have lost it, and counts only once there is no member left to wait for.
+     * True if a failover that is missing from the log would have been reported by now. That requires stamps from half
+     * of the members, counting the primary and its replicas, including at least one replica. An agent without a stamp
+     * may have lost it, and counts only once all members have reported.
      */
     public boolean enoughReported(Group group) {
         SortedMap<String, EpochStamp> stamps = stamps();
@@ -102,12 +106,18 @@ public final class EpochReports {
         return byMember(agents.values());
     }
 
-    /** The newest stamp that the log lacks, for each member that has reported one. Empty unless the log is outdated. */
+    /**
+     * The newest stamp that is missing from the log, for each member that has reported one. Empty unless the log is
+     * outdated.
+     */
     public SortedMap<String, EpochStamp> unknownTo(Group group) {
         return byMember(agentsAheadOfLog(group));
     }
 
-    /** The last time at which an agent that knows more than the log appeared or got an answer, which only other masters give it. */
+    /**
+     * The last time an agent that is ahead of the log appeared or received a response, which can only come from other
+     * masters.
+     */
     public long lastChangeNanos(Group group) {
         return agentsAheadOfLog(group).stream()
                 .mapToLong(agent -> agent.changedNanos)
@@ -131,7 +141,9 @@ public final class EpochReports {
         return stamps;
     }
 
-    /** True if the masters must decide nothing for the group: its log is outdated, or not known to be current. */
+    /**
+     * True if the masters must make no decisions for the group, because its log is outdated or not known to be current.
+     */
     public boolean blocksDecisions(@Nullable Group group) {
         return group != null && (!isConfirmed(group) || !agentsAheadOfLog(group).isEmpty());
     }

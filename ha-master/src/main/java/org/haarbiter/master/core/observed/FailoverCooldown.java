@@ -1,21 +1,21 @@
 package org.haarbiter.master.core.observed;
 
 /**
- * The wait between two automatic failovers of a group. Each further failover in a row doubles the wait.
+ * The cooldown between two automatic failovers of a group. It doubles with each consecutive failover.
  *
- * @param initialMillis the wait after the first failover; 0 for no wait at all
- * @param maxMillis the longest wait
- * @param resetAfterMillis a failover this long after the previous one begins a new row
+ * @param initialMillis the cooldown after the first failover; 0 disables it
+ * @param maxMillis the longest cooldown
+ * @param resetAfterMillis a failover this long after the previous one resets the count
  */
 public record FailoverCooldown(int initialMillis, int maxMillis, int resetAfterMillis) {
 
-    /** The default waits. */
+    /** The default cooldown. */
     public static final FailoverCooldown DEFAULTS = new FailoverCooldown(10_000, 3_600_000, 3_600_000);
 
-    /** Never waits. */
+    /** No cooldown. */
     public static final FailoverCooldown NONE = new FailoverCooldown(0, 0, 0);
 
-    /** The wait after this many failovers in a row. */
+    /** The cooldown after this many consecutive failovers. */
     long durationMillis(int consecutiveFailovers) {
         return consecutiveFailovers == 0 || initialMillis == 0
                 ? 0

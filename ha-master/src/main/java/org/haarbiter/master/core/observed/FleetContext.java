@@ -8,13 +8,14 @@ import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The parts of the log's state that lie outside a group but matter to it.
+ * The parts of the replicated state that are outside a group but affect it.
  *
- * @param registered an operator's announcement of the group; null if there is none, or the group is adopted
- * @param nameConflict the reason why no group of databases may have this name; null if a group may have it
- * @param tombstone what is remembered of a group of this name that was forgotten, or is another cluster's; null if nothing is
+ * @param registered an operator's registration of the group; null if there is none or the group is adopted
+ * @param nameConflict the reason why a database group cannot have this name; null if it can
+ * @param tombstone the tombstone of a group of this name that was deleted or is owned by another arbiter cluster; null
+ *     if there is none
  * @param fleetPause the pause of the whole fleet; null if there is none
- * @param sites the data centres for which operators have given orders, by name
+ * @param sites the sites that operators have paused or evacuated, by name
  */
 public record FleetContext(
         @Nullable RegisteredGroup registered,
@@ -22,7 +23,7 @@ public record FleetContext(
         @Nullable GroupTombstone tombstone,
         @Nullable Pause fleetPause,
         SortedMap<String, SiteState> sites) {
-    /** The other cluster that keeps the group; empty if none does. */
+    /** The other arbiter cluster that owns the group; empty if there is none. */
     public String ownerCluster() {
         return tombstone == null ? "" : tombstone.ownerCluster();
     }

@@ -20,19 +20,19 @@ import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything a rule may look at. Times are the leader's monotonic nanoseconds.
+ * The complete input of the rules for one group. Times are the leader's monotonic nanoseconds.
  *
  * @param name the group's name
- * @param group the group as the log has it; null while it isn't adopted
- * @param fleet the parts of the log's state outside the group
+ * @param group the group's replicated state; null until it is adopted
+ * @param fleet the replicated state outside the group
  * @param switches the state of other groups' switches
  * @param reports the latest report of each member, by name
- * @param agents the agents' other statements
- * @param timestamps the times of the group's events, as far as this master saw them
- * @param leadership since when this master leads and listens
- * @param timeouts the times by which rules judge
- * @param nowNanos now
- * @param timestampMillis the wall clock, a label
+ * @param agents other data derived from heartbeats
+ * @param timestamps the times of the group's events, as observed by this master
+ * @param leadership since when this master has been the leader and has been receiving heartbeats
+ * @param timeouts the timeouts that the rules use
+ * @param nowNanos the current time
+ * @param timestampMillis the wall-clock time, used as a label
  */
 public record GroupSnapshot(
         String name,
@@ -47,19 +47,25 @@ public record GroupSnapshot(
         long nowNanos,
         long timestampMillis) {
 
-    /** The allowance for the first writes after a switch. They take some ten milliseconds more if the servers have no processor to spare. */
+    /**
+     * Time allowed for the first writes after a switch. They take tens of milliseconds longer if the servers are short
+     * of CPU.
+     */
     private static final long FIRST_WRITES_NANOS = Timeouts.nanos(100);
 
-    /** The allowance for the first writes if no replica has a copy of them before the replicas are told that the primary is open. */
+    /**
+     * Time allowed for the first writes if no replica receives them before the replicas learn that the primary is
+     * writable.
+     */
     private static final long FIRST_WRITES_ASYNC_NANOS = Timeouts.nanos(30);
 
     /**
-     * The allowance for replicas to attach to the new primary after a switch, and for their agents to see that. It takes some ten
-     * milliseconds.
+     * Time allowed for replicas to attach to the new primary after a switch, and for their agents to detect that. It
+     * takes tens of milliseconds.
      */
     private static final long ATTACHING_NANOS = Timeouts.nanos(200);
 
-    /** True if no member in this site is to become a primary while there is another candidate. */
+    /** True if members in this site are promoted only when there is no other candidate. */
     public boolean isAvoided(String site) {
         SiteState siteState = fleet.sites().get(site);
         return siteState != null && siteState.isAvoided();
@@ -86,19 +92,19 @@ public record GroupSnapshot(
         return siteState != null && siteState.pause() != null ? "--site " + site : "--fleet";
     }
 
-    /** The adopted group; only for rules that have checked that it is there. */
+    /** The adopted group; only for rules that have checked that it exists. */
     public Group adopted() {
         return Objects.requireNonNull(group, "the group isn't adopted");
     }
 
-    /** The policy that the group gets when it is adopted with this kind of positions. */
+    /** The policy that the group gets if it is adopted with this position kind. */
     public Policy policyOnAdoption(PositionKind kind) {
         return fleet.registered() != null && fleet.registered().positionKind() == kind
                 ? fleet.registered().policy()
                 : timeouts.policies().of(kind);
     }
 
-    /** The expected addresses that no agent speaks for now; empty where none is expected. */
+    /** The registered addresses for which no agent currently reports; empty if the group is not registered. */
     public SortedSet<HostPort> pendingMembers() {
         TreeSet<HostPort> pendingMembers = new TreeSet<>(
                 fleet.registered() == null ? List.of() : fleet.registered().members());
@@ -133,14 +139,16 @@ public record GroupSnapshot(
         return name + (unconfirmedAddresses().size() > 1 ? "" : " " + member);
     }
 
-    /** True if nothing has come from the member for the whole silence limit, while this master was listening. */
+    /**
+     * True if no heartbeat has arrived from the member for its full heartbeat timeout while this master was listening.
+     */
     public boolean isUnreachable(String member) {
         return nanosSinceHeartbeat(member) >= heartbeatTimeoutNanos(member);
     }
 
     /**
-     * The length from which a silence of this member counts. On a crowded machine it is twice the member's recent delay, and at most
-     * twice the usual time.
+     * The member's heartbeat timeout. On an overloaded host it grows to twice the longest recent gap, up to twice the
+     * configured value.
      */
     public long heartbeatTimeoutNanos(String member) {
         long defaultNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
@@ -155,21 +163,21 @@ public record GroupSnapshot(
                 nowNanos);
     }
 
-    /** How long nothing has come from a member, while this master was listening. */
+    /** The time since a member's last heartbeat, counting only the time this master was listening. */
     public static long nanosSinceHeartbeat(
             @Nullable ReceivedReport lastReport, long listeningSinceNanos, long nowNanos) {
         return nowNanos
                 - (lastReport == null ? listeningSinceNanos : Math.max(listeningSinceNanos, lastReport.arrivedNanos()));
     }
 
-    /** True if the member was heard recently enough to be believed. */
+    /** True if the member's latest report is younger than the heartbeat timeout. */
     public boolean isFresh(String member) {
         ReceivedReport lastReport = reports.get(member);
         return lastReport != null
                 && nowNanos - lastReport.arrivedNanos() < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
     }
 
-    /** True if the report comes from a probe of the server that began after this moment, as this leader's answers prove. */
+    /** True if the report comes from a probe that started after this time, as proved by this leader's responses. */
     public boolean probedAfter(long nanos, ReceivedReport lastReport) {
         return reportedInCurrentTerm(lastReport) && lastReport.probedNanos() >= nanos;
     }
@@ -180,7 +188,7 @@ public record GroupSnapshot(
         return lastReport != null && isFresh(member) && lastReport.report().state() == state;
     }
 
-    /** When the newest lease the member can have has surely run out, on this master's clock. */
+    /** The time by which the latest lease that the member can hold has certainly expired, on this master's clock. */
     public long leaseEndNanos(String member) {
         Long grantedNanos = timestamps.leaseGrantedNanos().get(member);
         long lastGrantNanos = grantedNanos == null
@@ -194,8 +202,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * The time by which a member whose lease runs out has surely been closed. Its agent takes longer if commits wait for
-     * acknowledgements, according to the newest goal that it can have accepted.
+     * The time by which a member whose lease expires is certainly fenced. Fencing takes longer if commits wait for acks
+     * under the latest goal that its agent can have accepted.
      */
     public long fencedByNanos(String member) {
         long end = leaseEndNanos(member);
@@ -208,8 +216,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the end of its lease doesn't close the member. A cluster is closed by the agent beside its elected node. While that agent
-     * isn't known to have done so, other nodes that are at work may elect another node.
+     * True if lease expiry does not fence the member. A clustered member is fenced by the agent of its elected node.
+     * Until that agent is known to have done so, other active nodes may elect another node.
      */
     public boolean mayOutliveLease(String member) {
         ReceivedReport lastReport = reports.get(member);
@@ -223,8 +231,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the previous epoch's primary has no lease from its peers left, and will get none. That primary must ask all its peers, and
-     * one of them knows the present epoch for good and keeps no promise any more.
+     * True if the previous epoch's primary has no peer lease and cannot get one. It needs a grant from all its peers,
+     * and one of them has persisted the current epoch and has no unexpired grant.
      */
     boolean peerLeaseExpired() {
         Group current = adopted();
@@ -237,20 +245,20 @@ public record GroupSnapshot(
                 });
     }
 
-    /** True if the member's agent has an address at which a primary's agent can ask it. */
+    /** True if the member's agent has an address for peer lease requests. */
     public boolean acceptsPeerRequests(String member) {
         ReceivedReport lastReport = reports.get(member);
         return lastReport != null && lastReport.report().peerLeaseStatus().agent() != null;
     }
 
-    /** True if the member's lease has run out, and its agent has had the time to close it. */
+    /** True if the member's lease has expired and its agent has had time to fence it. */
     public boolean fenceDeadlinePassed(String member) {
         return nowNanos >= fencedByNanos(member);
     }
 
     /**
-     * A peer that lately granted a lease to the agent of a writing primary. Null if no peer was asked, or if a peer that is heard says
-     * that it wasn't: a primary asks them all.
+     * A peer that recently granted a lease to the agent of a writable primary. Null if no peer received a request, or
+     * if any reachable peer did not: a primary sends its request to all of them.
      */
     @Nullable
     public String leaseGrantingPeer() {
@@ -273,8 +281,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * The reason why a bounded group's policy forbids this candidate's automatic promotion, namely what it may lack; null if the policy
-     * allows it.
+     * Describes how the candidate may exceed a bounded policy's lag limits, which forbids its automatic promotion; null
+     * if it is within them.
      */
     public @Nullable String lagLimitViolation(ReceivedReport candidate) {
         Policy policy = adopted().policy();
@@ -302,8 +310,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * The time since which the old primary of a switch surely takes no writes: it has ended, is fenced, or has no lease left. Only for a
-     * switch for which {@code CandidateSelector} has found this to be sure.
+     * The time since which the old primary of a switch has certainly accepted no writes: it exited, was fenced, or its
+     * lease expired. Valid only after {@code CandidateSelector} has established that.
      */
     long fencedSinceNanos() {
         String primary = adopted().primary();
@@ -316,9 +324,9 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the member is known to have heard the end of its stream at a time when the primary no longer wrote.
+     * True if the member is known to have read the stream's end position after the primary stopped writing.
      *
-     * @param candidate a member of a group whose positions are those of a stream
+     * @param candidate a member of a group with stream positions
      */
     public boolean knowsEndOfStream(ReceivedReport candidate) {
         long lastSeenMillis = candidate.report().sourceLastSeenMillis();
@@ -326,8 +334,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the primary's agent closes the primary when no lease is left. A primary that was open before the group's adoption goes on
-     * until its agent has heard of the adoption.
+     * True if the primary's agent fences the primary when its lease expires. A primary that was writable before
+     * adoption stays writable until its agent learns of the adoption.
      */
     private boolean leaseEnforced() {
         ReceivedReport lastReport = reportOf(adopted().primary());
@@ -338,15 +346,16 @@ public record GroupSnapshot(
     }
 
     /**
-     * The reason why a recently adopted group can't have another primary yet; null if it can. If commits wait, a proof by
-     * acknowledgements needs no lease that runs out. Without that proof an operator would be asked to accept a loss, not two writers.
+     * The reason why the primary of a recently adopted group cannot be replaced yet; null if it can. If commits wait
+     * for acks, the lossless proof does not depend on lease expiry. Without that proof, an operator would be asked to
+     * accept data loss, not split brain.
      */
     @Nullable
     public String unleasedWriter() {
         return isUnreachable(adopted().primary()) ? neverLeasedReason() : null;
     }
 
-    /** The reason why a recently adopted group can't have another primary yet, for use before the primary is known to be silent. */
+    /** Like {@link #unleasedWriter}, but for use before the primary is known to be unreachable. */
     @Nullable
     public String neverLeasedReason() {
         Group current = adopted();
@@ -357,13 +366,16 @@ public record GroupSnapshot(
                 : null;
     }
 
-    /** True if the primary has no lease left, and its agent has had the time to close it. */
+    /** True if the primary has no lease left and its agent has had time to fence it. */
     public boolean fencedByLeaseExpiry() {
         String primary = adopted().primary();
         return leaseEnforced() && fenceDeadlinePassed(primary) && peerLeaseExpired() && !mayOutliveLease(primary);
     }
 
-    /** How long the last part of a switch has stalled: the time in which the candidate has neither opened nor applied anything, in ns. */
+    /**
+     * How long the promotion has stalled, in ns: the time in which the candidate has neither become writable nor
+     * applied anything.
+     */
     public long stalledNanos() {
         ReceivedReport candidate = reportOf(adopted().primary());
         return candidate == null
@@ -373,7 +385,7 @@ public record GroupSnapshot(
                                 timestamps.phaseSinceNanos(), candidate.since().appliedNanos());
     }
 
-    /** Until when the primary may have been taking writes, or may still, without having been heard of. */
+    /** The latest time at which the primary may have accepted writes, including unreported ones. */
     private long lastPossibleWriteNanos() {
         String primary = adopted().primary();
         ReceivedReport lastReport = reports.get(primary);
@@ -381,26 +393,27 @@ public record GroupSnapshot(
             return lastReport.since().stateNanos();
         }
         if (lastReport != null && isFresh(primary)) {
-            // One that was restarted has come up closed: what it is heard of since tells of no newer write.
+            // A restarted server starts read-only, so its later reports do not imply later writes.
             return primaryRestarted() && !lastReport.report().writable()
                     ? lastReport.since().fencedNanos()
                     : lastReport.arrivedNanos();
         }
-        // Its peers may have let it go on after that.
+        // A peer lease may have kept it writable after that.
         return adopted().peers().isEmpty() ? leaseEndNanos(primary) : Math.max(nowNanos, leaseEndNanos(primary));
     }
 
-    /** How long the group still waits before it fails over by itself again, in ms; 0 where it needn't. */
+    /** The remaining cooldown before the next automatic failover, in ms; 0 if there is none. */
     public long cooldownRemainingMillis() {
         ConsecutiveFailovers streak = adopted().history().consecutiveFailovers();
         long cooldownMillis = timeouts.cooldown().durationMillis(streak.count());
-        // By two clocks: one that was set back would prolong it, and a master that was started since knows no other.
+        // Use both clocks: a wall clock that was set back would prolong the cooldown, but a restarted master has no
+        // other.
         long remaining = Math.min(
                 streak.lastAtMillis() + cooldownMillis - timestampMillis, cooldownMillis - phaseNanos() / 1_000_000);
         return Math.max(0, remaining);
     }
 
-    /** The number that an automatic failover would have in its row of failovers. */
+    /** The consecutive failover count that an automatic failover would have now. */
     public int nextFailoverCount() {
         ConsecutiveFailovers streak = adopted().history().consecutiveFailovers();
         boolean streakExpired =
@@ -408,25 +421,25 @@ public record GroupSnapshot(
         return streakExpired ? 1 : streak.count() + 1;
     }
 
-    /** Followers that are heard of, answer, and could be sealed now. */
+    /** The replicas that are reachable and running, and so could be sealed now. */
     public List<Member> reachableReplicas() {
         return adopted().replicas().stream()
                 .filter(m -> isInState(ServerState.RUNNING, m.name()))
                 .toList();
     }
 
-    /** True if the process that may open as the group's primary has ended. */
+    /** True if the server process that was made primary has exited. */
     public boolean primaryExited() {
         ReceivedReport primary = reports.get(adopted().primary());
         return primary != null
                 && primary.report().state() == ServerState.DEAD
                 && (reportedInCurrentTerm(primary)
-                        // The very process that may open; of a cluster the name lives on.
+                        // The same process that was made primary. A cluster's instance name outlives its processes.
                         || (primary.report().node() == null
                                 && primary.report().instance().equals(adopted().primaryInstance())));
     }
 
-    /** True if the primary's process differs from the process that may open. */
+    /** True if the primary's current process is not the one that was made primary. */
     public boolean primaryRestarted() {
         ReceivedReport primary = reports.get(adopted().primary());
         return primary != null
@@ -436,8 +449,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the report was made to this leader. An earlier report may describe a server that an earlier leader has made primary since,
-     * after a restart that this master missed.
+     * True if the report was made in this leader's term. An older report may describe a server that has since restarted
+     * unnoticed by this master and was made primary by an earlier leader.
      */
     public boolean reportedInCurrentTerm(ReceivedReport lastReport) {
         return lastReport.report().acceptedTerm() == leadership.term();
@@ -447,7 +460,10 @@ public record GroupSnapshot(
         return nowNanos - timestamps.phaseSinceNanos();
     }
 
-    /** The time since which the primary reports being open under the group's epoch; {@link Long#MAX_VALUE} while it doesn't. */
+    /**
+     * The time since which the primary has reported being writable at the group's epoch; {@link Long#MAX_VALUE} if it
+     * is not.
+     */
     public long writableSinceNanos() {
         ReceivedReport primary = reportOf(adopted().primary());
         return primary == null
@@ -456,8 +472,8 @@ public record GroupSnapshot(
     }
 
     /**
-     * The time until which clients of a newly opened primary may still wait for their first writes. It is {@link Long#MIN_VALUE} if the
-     * group was only adopted, or other groups wait for the end of this switch.
+     * The time until which clients of a newly writable primary may still be waiting for their first writes.
+     * {@link Long#MIN_VALUE} if the group was only adopted, or if other groups are queued behind this switch.
      */
     public long firstWritesDeadlineNanos() {
         boolean asynchronous = adopted().positionKind().maxRequiredAcks() == 0;
@@ -467,19 +483,20 @@ public record GroupSnapshot(
     }
 
     /**
-     * True if the phase is so new that replicas may still be attaching to the new primary, whose first commits wait for them. Entries
-     * that no write waits for are held back meanwhile: each takes processor time from opening the group again.
+     * True if the phase is so recent that replicas may still be attaching to the new primary, whose first commits wait
+     * for them. Entries that no write depends on are deferred meanwhile, because each takes CPU time from restoring
+     * writes.
      */
     public boolean replicasAttaching() {
         return phaseNanos() < ATTACHING_NANOS;
     }
 
-    /** Whether a member's server came into its state so lately that a switch may be about to begin. */
+    /** True if a member's server changed state so recently that a switch may be about to start. */
     public boolean stateJustChanged(ReceivedReport member) {
         return nowNanos - member.since().stateNanos() < ATTACHING_NANOS;
     }
 
-    /** The evidence for the switch log, one line for each member. */
+    /** The evidence for the audit log, one line per member. */
     public SortedMap<String, String> evidence() {
         TreeMap<String, String> evidence = new TreeMap<>();
         reports.forEach((member, lastReport) -> evidence.put("reported_" + member, describe(member, lastReport)));

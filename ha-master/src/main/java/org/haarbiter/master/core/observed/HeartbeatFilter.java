@@ -11,18 +11,18 @@ import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which heartbeats of a group's agents count: only newer heartbeats than before, and of only one agent for each server.
- * Confined to the arbiter's thread.
+ * Filters a group's heartbeats: accepts them only in sequence order, and from only one agent per server. Confined to
+ * the arbiter's thread.
  */
 public final class HeartbeatFilter {
     private static final int MAX_ARRIVALS = 256;
 
     private static final int MAX_CONTENDERS = 8;
 
-    /** What to do with a heartbeat. Only an accepted heartbeat is answered, so no other gets a lease. */
+    /** What to do with a heartbeat. Only an accepted heartbeat gets a response, and thus a lease. */
     public enum Admission {
         ACCEPT,
-        /** Ignore it: it is not known yet whether the agent before it still runs. */
+        /** Ignore it: it is not known yet whether the previous agent is still running. */
         DEFER,
         /** It comes from a second agent with the same name. */
         REJECT
@@ -31,10 +31,11 @@ public final class HeartbeatFilter {
     private record Arrival(long sequence, long nanos) {}
 
     /**
-     * Another agent process with the same name, beside another server process.
+     * Another agent process with the same name, attached to a different server process.
      *
-     * @param firstNanos the arrival of its first heartbeat
-     * @param provenClone true if it has run at another address beside the accepted agent for a whole heartbeat timeout
+     * @param firstNanos the arrival time of its first heartbeat
+     * @param provenClone true if it has run at another address, concurrently with the accepted agent, for a full
+     *     heartbeat timeout
      */
     private record Contender(long firstNanos, boolean provenClone) {}
 
@@ -50,7 +51,7 @@ public final class HeartbeatFilter {
         private long term;
         private long probedNanos = Long.MIN_VALUE;
 
-        /** The arrival times of the agent's latest heartbeats. They show after which moment a probe began. */
+        /** The arrival times of the agent's latest heartbeats. They give a lower bound for the start of a probe. */
         private final ArrayDeque<Arrival> arrivals = new ArrayDeque<>();
 
         /** By session, oldest first. */
@@ -69,7 +70,7 @@ public final class HeartbeatFilter {
         return agents.get(heartbeat.report().agentName());
     }
 
-    /** True if the process that sent this heartbeat also sent the newest heartbeat before it. */
+    /** True if this heartbeat comes from the same process as the last accepted one. */
     public boolean isCurrentSession(Heartbeat heartbeat) {
         AgentSession agent = agentOf(heartbeat);
         return agent != null && agent.session == heartbeat.session();
@@ -82,12 +83,13 @@ public final class HeartbeatFilter {
     }
 
     /**
-     * Decides whether a heartbeat counts. A restarted agent beside the same server process is accepted at once. An agent beside another
-     * process may be on a clone of the machine, and is accepted only once the agent before it has stopped reporting.
+     * Decides whether to accept a heartbeat. A restarted agent of the same server process is accepted immediately. An
+     * agent of another process may be on a clone of the host, and is accepted only after the previous agent has stopped
+     * reporting.
      *
-     * @param group the group as the log has it; null while it isn't adopted
-     * @param listeningSinceNanos since when this master has listened without a pause
-     * @param heartbeatTimeoutNanos the heartbeat timeout. Half of it is longer than a heartbeat interval
+     * @param group the group's replicated state; null until it is adopted
+     * @param listeningSinceNanos since when this master has been receiving heartbeats without a pause
+     * @param heartbeatTimeoutNanos the heartbeat timeout; half of it is longer than a heartbeat interval
      */
     public Admission admit(
             Heartbeat heartbeat,
@@ -98,7 +100,7 @@ public final class HeartbeatFilter {
         MemberReport report = heartbeat.report();
         AgentSession agent = agentOf(heartbeat);
         if (agent == null) {
-            // A master that has just started must not take a clone for the restarted primary because the clone reports
+            // A newly started master must not mistake a clone for the restarted primary just because the clone reports
             // first.
             boolean suspect = group != null
                     && report.node() == null
@@ -147,8 +149,8 @@ public final class HeartbeatFilter {
     }
 
     /**
-     * True if two processes report in turn for one server. After two restarts of an agent, a late heartbeat of the middle process may
-     * have arrived last; that process then falls silent.
+     * True if two processes report alternately for one server. After two agent restarts, a delayed heartbeat of the
+     * middle process may have arrived last; that process then times out.
      */
     private static boolean isRivalSession(
             AgentSession agent, Heartbeat heartbeat, long arrivedNanos, long heartbeatTimeoutNanos) {
@@ -157,7 +159,10 @@ public final class HeartbeatFilter {
                 && arrivedNanos - agent.arrivedNanos < heartbeatTimeoutNanos;
     }
 
-    /** Counts a heartbeat, and returns a time after which its probe began; {@link Long#MIN_VALUE} if no such time is known. */
+    /**
+     * Records a heartbeat and returns a lower bound for the start of its probe; {@link Long#MIN_VALUE} if none is
+     * known.
+     */
     public long recordHeartbeat(Heartbeat heartbeat, long arrivedNanos) {
         AgentSession agent = agents.touch(
                 heartbeat.report().member(), heartbeat.report().agentName(), () -> new AgentSession(heartbeat));

@@ -9,18 +9,20 @@ import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects members that have less than they reported before, as after a restore from a snapshot. The member's agent cannot detect that if
- * its own state was restored too. Every master keeps the marks in memory, so they survive a change of leader. A master without a recent
- * mark of a restarted server marks its reports as {@linkplain ReceivedReport#unverified unverified}. Confined to the arbiter's thread.
+ * Detects members that are behind their earlier reports, as after a restore from a snapshot. The member's agent cannot
+ * detect that if its own state was restored too. Every master keeps the marks in memory, so they survive a leader
+ * change. A master without a recent mark for a restarted server flags its reports as {@linkplain
+ * ReceivedReport#unverified unverified}. Confined to the arbiter's thread.
  */
 public final class HighWaterMarks {
     /**
-     * The most that a member has reported.
+     * The most advanced position that a member has reported.
      *
      * @param instance the server process that reported it
-     * @param received includes every write that the member was known to have acknowledged. A crash can lose the unapplied part
-     * @param applied the part that a durable server keeps in a crash
-     * @param writableEpoch the epoch under which the member was the writable primary; 0 if it wasn't
+     * @param received includes every write that the member was known to have acknowledged. A crash can lose the
+     *     unapplied part
+     * @param applied the part that survives a crash of a durable server
+     * @param writableEpoch the epoch at which the member was the writable primary; 0 if it was not
      * @param arrivedNanos when the report arrived, on the master's monotonic clock
      */
     public record Mark(String instance, Position received, Position applied, long writableEpoch, long arrivedNanos) {}
@@ -67,7 +69,7 @@ public final class HighWaterMarks {
                 || !group.members().containsKey(member)
                 || report.rebuilding()) {
             forget(member);
-            // A restarted master hears agents before it has applied its log, and may decide on these reports.
+            // A restarted master receives heartbeats before it has applied its log, and may decide on these reports.
             return confirmed ? received : received.asUnverified();
         }
         if (report.writableEpoch() == group.epoch()) {
@@ -143,9 +145,8 @@ public final class HighWaterMarks {
             return mark.applied().lostIn(received.applied()).isEmpty();
         }
         if (!kind.resyncsAutomatically()) {
-            // While a process runs, its agent tracks what it drops from its relay log, and repointing a replica does
-            // that
-            // legitimately. What a stream's consumer has not applied is still in the stream.
+            // While a process runs, its agent tracks what it drops from its relay log, which repointing a replica does
+            // legitimately. Anything that a stream consumer has not applied is still in the stream.
             return received.received().covers(sameProcess || kind.streamed() ? mark.applied() : mark.received());
         }
         if (received.hasPriorPosition()) {
@@ -181,7 +182,7 @@ public final class HighWaterMarks {
                 && received.received().covers(primary.received());
     }
 
-    /** Forgets a member's mark. */
+    /** Discards a member's mark. */
     public void forget(String member) {
         members.remove(member);
     }

@@ -1,11 +1,11 @@
 package org.haarbiter.master.core.observed;
 
 /**
- * The hook settings that matter to the rules. Hooks are the executables that the leader runs before and after switches.
+ * The hook settings that the rules use. Hooks are executables that the leader runs before and after switches.
  *
- * @param switchoverMillis the longest that a planned switch waits for the end of the hook before it; 0 if there is no such hook
- * @param failoverMillis the longest that an unplanned switch waits for that hook; 0 if it doesn't wait at all
- * @param hasAfterHook whether a hook is to run after each switch, so that the log must say that the hook is due
+ * @param switchoverMillis how long a switchover waits for the pre-switch hook; 0 if there is no such hook
+ * @param failoverMillis how long a failover waits for that hook; 0 if it does not wait
+ * @param hasAfterHook whether a post-switch hook is configured, so that the log must record it as pending
  */
 public record HookTimeouts(int switchoverMillis, int failoverMillis, boolean hasAfterHook) {
     /** No hook is run. */

@@ -1,10 +1,10 @@
 package org.haarbiter.master.core.observed;
 
 /**
- * The times since which a master leads and listens. They determine which silences count.
+ * The start times of a master's leadership and listening. Heartbeat timeouts are measured from them.
  *
  * @param term the term in which the master leads
- * @param leaderSinceNanos since when the master leads
- * @param listeningSinceNanos since when the master has listened without a pause of its own; silence counts from here
+ * @param leaderSinceNanos when the master became the leader
+ * @param listeningSinceNanos since when the master has been receiving heartbeats without a process pause
  */
 public record Leadership(long term, long leaderSinceNanos, long listeningSinceNanos) {}

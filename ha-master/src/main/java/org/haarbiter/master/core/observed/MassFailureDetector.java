@@ -10,9 +10,9 @@ import org.haarbiter.master.core.state.Masters;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a leader that hears much less than before suspect itself first. The leader asks the other masters about the silent members,
- * since every agent keeps a connection to them as well. If many primaries are silent at once, a master of another site must confirm
- * the silence before the leader acts. A master that hears more is to lead. Confined to the arbiter's thread.
+ * Detects that the leader may be partitioned. The leader queries the other masters about unreachable members, because
+ * every agent is connected to them too. If many primaries time out at once, failover waits until a master in another
+ * site confirms it. A master that reaches more members should take over leadership. Confined to the arbiter's thread.
  */
 public final class MassFailureDetector {
     private record PeerResponse(PeerLivenessReport livenessReport, long requestedNanos, long respondedNanos) {}
@@ -26,7 +26,9 @@ public final class MassFailureDetector {
     private int groupCount;
     private long requestedNanos = Long.MIN_VALUE / 2;
 
-    /** The time since which enough primaries are silent to make the leader doubt; {@link Long#MAX_VALUE} while too few are. */
+    /**
+     * Since when enough primaries are unreachable to count as a mass failure; {@link Long#MAX_VALUE} while too few are.
+     */
     private long suspectedSinceNanos = Long.MAX_VALUE;
 
     public MassFailureDetector(Timeouts timeouts, Masters masters) {
@@ -34,13 +36,13 @@ public final class MassFailureDetector {
         this.masters = masters;
     }
 
-    /** Discards the testimony that was given to an earlier leader, or about an earlier silence. */
+    /** Discards the liveness reports of an earlier term or an earlier mass failure. */
     public void reset() {
         responses.clear();
         suspectedSinceNanos = Long.MAX_VALUE;
     }
 
-    /** Records which members this leader hears now. */
+    /** Records which members this leader can currently reach. */
     public void update(
             SortedSet<MemberName> unreachableMembers,
             int reachableMembers,
@@ -62,8 +64,8 @@ public final class MassFailureDetector {
     }
 
     /**
-     * The members to ask every other master about now; empty if there is no need. A leader in doubt always asks, otherwise only now and
-     * then.
+     * The members to query every other master about now; empty if there is no need. Queries are rate-limited unless a
+     * mass failure is suspected.
      */
     public SortedSet<MemberName> membersToQuery(long nowNanos) {
         boolean due = suspectedSinceNanos != Long.MAX_VALUE || nowNanos - requestedNanos >= heartbeatTimeoutNanos() / 2;
@@ -81,7 +83,7 @@ public final class MassFailureDetector {
         }
     }
 
-    /** Why a primary's silence isn't acted upon yet; null where it may be. */
+    /** The reason why failover from an unreachable primary must wait; null if it may proceed. */
     @Nullable
     public String blockReason(MemberName primary, long nowNanos) {
         if (suspectedSinceNanos == Long.MAX_VALUE || masters.others().isEmpty()) {
@@ -113,7 +115,7 @@ public final class MassFailureDetector {
                 : null;
     }
 
-    /** The leader's doubt as a sentence for operators; null while there is no doubt. */
+    /** Describes the suspected mass failure for operators; null if there is none. */
     @Nullable
     public String message() {
         return suspectedSinceNanos == Long.MAX_VALUE
@@ -122,8 +124,9 @@ public final class MassFailureDetector {
     }
 
     /**
-     * The master that should lead instead. It hears members that this master hasn't heard for two silences, and loses no others in
-     * exchange. Nothing is gained if each of two masters hears members that the other doesn't.
+     * The master that should take over leadership. It reaches members that this master has not seen for two heartbeat
+     * timeouts, and loses no others in exchange. Nothing is gained if each of two masters reaches members that the
+     * other does not.
      */
     @Nullable
     public String betterLeader(SortedSet<MemberName> longUnreachable) {

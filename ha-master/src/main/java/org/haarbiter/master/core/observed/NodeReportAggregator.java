@@ -18,17 +18,17 @@ import org.haarbiter.common.protocol.WireLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Combines the reports of the agents of one cluster's nodes into a sighting of the member. The agent beside the elected node speaks
- * for all. The other agents count if no node is elected: then the cluster has ended, hangs, or holds an election. Confined to the
- * arbiter's thread.
+ * Combines the agent reports of one cluster's nodes into a member report. The agent of the elected node reports for the
+ * cluster. The other agents matter only if no node is elected: the cluster has then exited, is hung, or is holding an
+ * election. Confined to the arbiter's thread.
  */
 public final class NodeReportAggregator {
     /**
-     * The part of a node's report that the rules need. A whole report may have a megabyte, and one agent may speak for as many nodes as
-     * it likes to name.
+     * The part of a node's report that the rules need. A full report can be a megabyte, and one agent can report any
+     * number of node names.
      *
-     * @param elected whether the node speaks for all, unless it is dead
-     * @param acceptedTerm the newest master term of which the agent has accepted a goal
+     * @param elected whether the node reports for the cluster, unless it is dead
+     * @param acceptedTerm the latest master term in which the agent has accepted a goal
      */
     private record NodeState(ServerState state, String detail, boolean elected, long acceptedTerm, long arrivedNanos) {}
 
@@ -37,23 +37,23 @@ public final class NodeReportAggregator {
     private String electedNode = "";
     private long term;
 
-    /** The latest sighting of the whole cluster. */
+    /** The latest report for the whole cluster. */
     private @Nullable MemberReport lastClusterReport;
 
-    /** The cluster's nodes, as the agent that last spoke for the cluster knew them. */
+    /** The cluster's nodes according to the last agent that reported for the cluster. */
     private TreeSet<String> knownNodes = new TreeSet<>();
 
     /**
      * Records the report of a node's agent.
      *
-     * @param heartbeatTimeoutNanos the age beyond which a report says nothing about the present
-     * @return the resulting sighting of the cluster; null if the report changes nothing
+     * @param heartbeatTimeoutNanos the age beyond which a report is stale
+     * @return the resulting cluster report; null if the report changes nothing
      */
     @Nullable
     public MemberReport aggregate(MemberReport report, long arrivedNanos, long heartbeatTimeoutNanos) {
         ClusterNode node = Objects.requireNonNull(report.node(), "the member is one server");
         if (nodes.size() >= WireLimits.MAX_NODES && !nodes.containsKey(node.name())) {
-            // Names that nobody has had for long, or that one agent has made up.
+            // Evict the oldest name: it is obsolete, or an agent made it up.
             nodes.entrySet().stream()
                     .min(Comparator.comparingLong(entry -> entry.getValue().arrivedNanos()))
                     .ifPresent(oldest -> nodes.remove(oldest.getKey()));
@@ -70,7 +70,7 @@ public final class NodeReportAggregator {
             lastClusterReport = report;
             return clusterReport(report, report, report.state(), report.detail(), arrivedNanos - heartbeatTimeoutNanos);
         }
-        // Of what the cluster holds whoever spoke last knows most.
+        // The last cluster report has the best information on the cluster's position.
         MemberReport base = lastClusterReport == null ? report : lastClusterReport;
         TreeSet<String> allNodes = new TreeSet<>(knownNodes);
         allNodes.addAll(node.nodes().keySet());
@@ -87,7 +87,7 @@ public final class NodeReportAggregator {
                 exitDetails.add(name + ": " + nodeState.detail());
                 minAcceptedTerm = Math.min(minAcceptedTerm, nodeState.acceptedTerm());
             }
-            // One that was never seen to be part of the cluster tells nothing of the others.
+            // A node that was never seen in the cluster gives no information about the others.
             return node.nodes().isEmpty() && knownNodes.isEmpty()
                     ? null
                     : base.ofCluster(
@@ -110,7 +110,10 @@ public final class NodeReportAggregator {
                 : null;
     }
 
-    /** True if a node's agent was heard since then and reports the cluster at work, whether or not an agent speaks for the cluster. */
+    /**
+     * True if any node's agent has reported the cluster as active since the given time, whether or not a node is
+     * elected.
+     */
     public boolean isActive(long sinceNanos) {
         return nodes.values().stream()
                 .anyMatch(nodeState -> nodeState.arrivedNanos() >= sinceNanos
@@ -118,7 +121,7 @@ public final class NodeReportAggregator {
     }
 
     /**
-     * The reports of the nodes' agents that were heard since then, one for each node. Operators see them if no agent speaks for the
+     * Describes each node whose agent has reported since the given time. Shown to operators if no agent reports for the
      * cluster.
      */
     public List<String> describeNodes(long sinceNanos) {
@@ -143,8 +146,9 @@ public final class NodeReportAggregator {
     }
 
     /**
-     * The nodes that the cluster may still count for a while, though clients would wait for them in vain. Elasticsearch takes half a
-     * minute to miss a node that hangs. Empty if all nodes are affected: then it makes no difference, and names must hold an address.
+     * Dead or hung nodes that the cluster may still list, although clients would wait for them in vain. Elasticsearch
+     * takes half a minute to detect a hung node. Empty if all nodes are affected: excluding them would not help, and
+     * DNS records need an address.
      */
     private Set<String> unavailableNodes(MemberReport base, long sinceNanos) {
         ClusterNode node = base.node();
@@ -163,7 +167,7 @@ public final class NodeReportAggregator {
         return nodeState != null && nodeState.arrivedNanos() >= sinceNanos ? nodeState : null;
     }
 
-    /** The problems of the node that speaks for the cluster, and the problems of the other nodes. */
+    /** The problems of the reporting node and of the other nodes. */
     private List<Problem> problems(MemberReport reporter, long sinceNanos) {
         List<Problem> problems = new ArrayList<>(reporter.problems());
         ClusterNode reporterNode = reporter.node();

@@ -5,12 +5,12 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * Another master's statement about the members that the leader doesn't hear.
+ * Another master's liveness report on the members that the leader cannot reach.
  *
- * @param queried the members that the master was asked about and can testify on. A master that began to listen a moment ago can
- *     testify only on members that it hears
- * @param reachable the asked members that the master hears
- * @param reachableCount how many members of adopted groups the master hears in all
+ * @param queried the queried members that the report covers. A master that has only just started listening covers only
+ *     the members that it reaches
+ * @param reachable the queried members that the master reaches
+ * @param reachableCount the total number of members of adopted groups that the master reaches
  */
 public record PeerLivenessReport(SortedSet<MemberName> queried, SortedSet<MemberName> reachable, int reachableCount) {
 
@@ -20,7 +20,7 @@ public record PeerLivenessReport(SortedSet<MemberName> queried, SortedSet<Member
         reachable = Collections.unmodifiableSortedSet(new TreeSet<>(reachable));
     }
 
-    /** A member of a group, in the order of groups. */
+    /** A member of a group. Ordered by group, then by member. */
     public record MemberName(String group, String member) implements Comparable<MemberName> {
         @Override
         public int compareTo(MemberName other) {

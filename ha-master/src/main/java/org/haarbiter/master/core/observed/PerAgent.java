@@ -11,9 +11,9 @@ import org.haarbiter.common.protocol.WireLimits;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A value for each agent of a group, by the agent's name. For each member only the agents that spoke last are kept, as many as a
- * cluster has nodes. An agent that renames its node each time must take neither all memory nor another member's place. For one
- * thread.
+ * Maps the agent names of a group to values. For each member, only the agents that reported most recently are kept, up
+ * to the maximum number of cluster nodes. An agent that keeps renaming its node must not exhaust memory or evict
+ * another member. Not thread-safe.
  */
 public final class PerAgent<V> {
     private static final class Slot<V> {
@@ -29,12 +29,12 @@ public final class PerAgent<V> {
 
     private final LinkedHashMap<String, Slot<V>> values = new LinkedHashMap<>();
 
-    /** The number of reports so far. Each agent is known by the number of its last report. */
+    /** The number of reports so far; a logical clock for eviction. */
     private long reportCount;
 
     private final Consumer<V> onEvicted;
 
-    /** Knows no agent yet. {@code onEvicted} gets the value of each agent that makes room for another. */
+    /** Creates an empty map. {@code onEvicted} receives the value of each evicted agent. */
     public PerAgent(Consumer<V> onEvicted) {
         this.onEvicted = onEvicted;
     }
@@ -46,9 +46,9 @@ public final class PerAgent<V> {
     }
 
     /**
-     * The value for an agent of the member that has just reported.
+     * Returns the value for an agent that has just reported, and marks it as most recent.
      *
-     * @param factory makes the value of an agent that is new. The member's agent that has been silent longest may be forgotten for it
+     * @param factory creates the value of a new agent, which may evict the member's least recent agent
      */
     public V touch(String member, String agent, Supplier<V> factory) {
         Slot<V> slot = values.get(agent);

@@ -6,23 +6,23 @@ import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The positions that a group's primaries were heard to hold, with their times. They give a replica's lag in time, by this master's
- * clock alone. All of the newest samples are kept, and older ones are thinned out. That can make a large lag look larger than it is,
- * never smaller. Confined to one thread.
+ * The positions that a group's primaries have reported, with timestamps. They give a replica's time lag using only this
+ * master's clock. The newest samples are all kept, and older ones are thinned out. That can overestimate a large lag,
+ * but never underestimates it. Confined to one thread.
  */
 public final class PositionHistory {
     private static final int MAX_SAMPLES = 128;
 
     /**
-     * The maximum total length of all positions, as they were written. Less history is kept for a primary that has a hundred thousand
-     * ranges.
+     * Maximum total length of all positions in text form. Less history is kept for a primary that has a hundred
+     * thousand ranges.
      */
     private static final int MAX_CHARACTERS = 1_000_000;
 
     /**
      * One position of the primary, with its time.
      *
-     * @param probedNanos the probe that reported the position is known to have begun after this moment
+     * @param probedNanos a lower bound for the start of the probe that read the position
      */
     private record Sample(long probedNanos, Position position, int characters) {}
 
@@ -30,11 +30,11 @@ public final class PositionHistory {
     private int characters;
 
     /**
-     * Records the exact position that the primary held when its agent probed it. The time of arrival says little: a heartbeat may have
-     * been on its way for as long as a link was cut.
+     * Records the primary's exact position at the time of a probe. The arrival time is not usable: a heartbeat can be
+     * delayed for the duration of a network outage.
      *
-     * @param probedNanos the probe is known to have begun after this moment; {@link Long#MIN_VALUE} if that isn't known
-     * @param length the length of the position as it was written, in characters
+     * @param probedNanos a lower bound for the start of the probe; {@link Long#MIN_VALUE} if unknown
+     * @param length the length of the position in text form, in characters
      */
     public void add(long probedNanos, Position position, int length) {
         int last = samples.size() - 1;
@@ -61,13 +61,16 @@ public final class PositionHistory {
         characters = 0;
     }
 
-    /** The position that the primary was last heard to hold; null if none was ever heard. */
+    /** The primary's last reported position; null if there is none. */
     @Nullable
     public Position newest() {
         return samples.isEmpty() ? null : samples.get(samples.size() - 1).position();
     }
 
-    /** The latest moment for which the position is known to contain all that the primary had; {@link Long#MIN_VALUE} if there is none. */
+    /**
+     * The latest time at which the position is known to have covered the primary's; {@link Long#MIN_VALUE} if there is
+     * none.
+     */
     public long caughtUpNanos(Position position) {
         for (int i = samples.size() - 1; i >= 0; i--) {
             Sample sample = samples.get(i);

@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.observed;
 
-/** The behaviour of a primary when no master answers its agent any more. */
+/** The behaviour of a primary when its agent gets no response from any master. */
 public enum QuorumLossPolicy {
-    /** The primary goes on while the agents of all its peers extend its lease. */
+    /** The primary stays writable while the agents of all its peers renew its lease. */
     PEER_LEASE,
-    /** The primary refuses writes from the end of its lease on. */
+    /** The primary is fenced when its lease expires. */
     FENCE
 }

@@ -14,15 +14,16 @@ import org.jspecify.annotations.Nullable;
  * The latest report of a member. All times are on the master's monotonic clock, in nanoseconds.
  *
  * @param report the report of the member's agent
- * @param received the sighting's received position
- * @param applied the sighting's applied position
- * @param purged the part of the history that the server can't hand out to a replica any more
- * @param since when the things that the member says now were first heard
+ * @param received the parsed received position
+ * @param applied the parsed applied position
+ * @param purged the part of the history that the server can no longer send to a replica
+ * @param since when the current values were first reported
  * @param arrivedNanos when the report arrived
- * @param probedNanos a time before the probe that the sighting reports, valid if the sighting's term is the present one; {@link
- *     Long#MIN_VALUE} while no such time is known
- * @param missedMark the member's high-water mark while the member has less than that; otherwise null
- * @param unverified the server may have started from a restored copy, and this master has no recent high-water mark to compare it with
+ * @param probedNanos a lower bound for the start of the report's probe, valid if the report is from the current term;
+ *     {@link Long#MIN_VALUE} if unknown
+ * @param missedMark the member's high-water mark while the member is below it; otherwise null
+ * @param unverified the server may have started from restored data, and this master has no recent high-water mark to
+ *     compare it with
  */
 public record ReceivedReport(
         MemberReport report,
@@ -35,21 +36,23 @@ public record ReceivedReport(
         HighWaterMarks.@Nullable Mark missedMark,
         boolean unverified) {
     /**
-     * When the things that the member says now were first heard.
+     * When the member's current values were first reported.
      *
-     * @param purgedNanos when the present purged position was first heard
-     * @param firstSeenNanos when this master first heard of the member
-     * @param stateNanos when the present state and instance were first heard
-     * @param receivedNanos when the present received position was first heard
-     * @param appliedNanos when the present applied position was first heard
-     * @param acksShortfallNanos since when the server has fewer acknowledgers than its commits wait for; {@link Long#MAX_VALUE} while it has
-     *     enough
+     * @param purgedNanos when the current purged position was first reported
+     * @param firstSeenNanos when this master received the member's first report
+     * @param stateNanos when the current state and instance were first reported
+     * @param receivedNanos when the current received position was first reported
+     * @param appliedNanos when the current applied position was first reported
+     * @param acksShortfallNanos since when the server has had fewer sync replicas than required acks;
+     *     {@link Long#MAX_VALUE} while it has enough
      * @param syncReplicasNanos since when the number of sync replicas and their connections are unchanged
-     * @param requiredAcksNanos when it was first heard that the server's commits wait for as many acknowledgements as now
-     * @param sourceNanos since when the server receives from its present source; {@link Long#MAX_VALUE} while it receives from none
-     * @param fencedNanos since when the server was heard to take no writes; {@link Long#MAX_VALUE} while it takes them. It
-     *     counts anew from the end of a process, which may have been opened unheard
-     * @param writableNanos since when the member reports being open under its present epoch; {@link Long#MAX_VALUE} while it isn't open
+     * @param requiredAcksNanos when the current number of required acks was first reported
+     * @param sourceNanos since when the server has been receiving from its current source; {@link Long#MAX_VALUE} while
+     *     it is not receiving
+     * @param fencedNanos since when the server has been reported as not writable; {@link Long#MAX_VALUE} while it is
+     *     writable. Restarts when a process exits, because the process may have become writable unreported
+     * @param writableNanos since when the member has been writable at its current epoch; {@link Long#MAX_VALUE} while
+     *     it is not
      */
     public record Since(
             long purgedNanos,
@@ -65,8 +68,8 @@ public record ReceivedReport(
             long writableNanos) {}
 
     /**
-     * The transactions that this server, which follows nobody, has and an open primary lacks. Empty if the server's history is a part of
-     * the primary's, as far as positions can tell.
+     * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
+     * positions show that its history is contained in the primary's.
      *
      * @throws IllegalArgumentException if their positions are of different kinds
      */
@@ -75,7 +78,7 @@ public record ReceivedReport(
         return extra.isEmpty() ? applied.conflictsWith(primary.applied) : extra;
     }
 
-    /** Combines a new sighting with the previous report. */
+    /** Combines a new report with the previous one. */
     public static ReceivedReport next(
             @Nullable ReceivedReport previous, MemberReport report, long arrivedNanos, long probedNanos) {
         PositionKind kind = report.positionKind();
@@ -164,7 +167,10 @@ public record ReceivedReport(
                 false);
     }
 
-    /** This report for a member that has less than it once had. Its history is incomplete, whatever its agent reports. */
+    /**
+     * This report for a member that is below its high-water mark. Its history is incomplete, whatever its agent
+     * reports.
+     */
     ReceivedReport belowMark(HighWaterMarks.Mark mark) {
         return new ReceivedReport(
                 report.withIncompleteHistory(),
@@ -184,7 +190,7 @@ public record ReceivedReport(
                 report, received, applied, purged, since, arrivedNanos, probedNanos, missedMark, true);
     }
 
-    /** True if a restart has reset the server's position, and its agent knows the one before. */
+    /** True if a restart has reset the server's position, and its agent knows the previous one. */
     public boolean hasPriorPosition() {
         return !report.historyComplete()
                 && !report.eligibility().prior().position().isEmpty();
@@ -231,22 +237,30 @@ public record ReceivedReport(
         return report.syncReplicas() < report.requiredAcks();
     }
 
-    /** True if this member lacks some of what the other's server has purged. It then can't follow the other before it is rebuilt. */
+    /**
+     * True if this member is missing transactions that the other has purged. It must then be rebuilt before it can
+     * replicate from it.
+     */
     public boolean missesPurgedFrom(ReceivedReport other) {
         return !other.purged.isEmpty() && !received.canResumeFrom(other.purged);
     }
 
-    /** True if the member was fenced or drained under this epoch, and takes no writes. */
+    /** True if the member was fenced or drained at this epoch, and is not writable. */
     public boolean isFenced(long epoch) {
         return report.fencedEpoch() == epoch && !report.writable();
     }
 
-    /** The time since which the member reports being open under this epoch; {@link Long#MAX_VALUE} while it doesn't. */
+    /**
+     * The time since which the member has reported being writable at this epoch; {@link Long#MAX_VALUE} if it is not.
+     */
     public long writableSinceNanos(long epoch) {
         return report.writableEpoch() == epoch ? since.writableNanos() : Long.MAX_VALUE;
     }
 
-    /** True if the member is the open primary, and somebody else has made its commits wait for fewer acknowledgements than the log says. */
+    /**
+     * True if the member is the writable primary, and an external change has lowered its required acks below the logged
+     * value.
+     */
     public boolean hasAcksDrift(Group group) {
         return report.member().equals(group.primary())
                 && report.instance().equals(group.primaryInstance())
@@ -254,7 +268,7 @@ public record ReceivedReport(
                 && report.requiredAcks() < group.requiredAcks();
     }
 
-    /** True if the member receives from its source and applies what it receives. */
+    /** True if the member's receiver and applier are both running. */
     public boolean isReplicating() {
         return report.receiving() && report.applying();
     }

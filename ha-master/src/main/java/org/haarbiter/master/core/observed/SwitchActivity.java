@@ -3,14 +3,14 @@ package org.haarbiter.master.core.observed;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The facts that a rule needs about the fleet's other switches, and about this group's last switch.
+ * The state of the fleet's other switches and of this group's last switch, as input for the rules.
  *
- * @param inPriorityOrder whether the groups are being asked in the order of their importance, so that this group's turn has come
- * @param inProgress how many other groups are being switched, as planned or automatically
- * @param queued how many groups wait until fewer are switched
- * @param abortedNanos when a planned switch of this group was last given up; {@link Long#MIN_VALUE} for never
- * @param suspectedPartition why the primary's silence isn't acted upon yet; null if it may be
- * @param queuedReason why a switch must wait for the switches of other groups; null if it needn't
+ * @param inPriorityOrder whether groups are being evaluated in priority order, so that this group may take a free slot
+ * @param inProgress the number of other groups in a switchover or failover
+ * @param queued the number of groups waiting for a slot
+ * @param abortedNanos when a switchover of this group was last aborted; {@link Long#MIN_VALUE} for never
+ * @param suspectedPartition the reason why failover from the unreachable primary must wait; null if it may proceed
+ * @param queuedReason the reason why a switch must wait for other groups' switches; null if it need not
  */
 public record SwitchActivity(
         boolean inPriorityOrder,

@@ -6,8 +6,9 @@ import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which groups switch at the same time. After the loss of a site hundreds of groups want to switch at once. So many
- * promotions would hinder each other, and the important groups would wait as long as the rest. Confined to the arbiter's thread.
+ * Limits concurrent switches. After the loss of a site, hundreds of groups need to fail over at once. That many
+ * promotions would slow each other down, and high-priority groups would wait as long as the rest. Confined to the
+ * arbiter's thread.
  */
 public final class SwitchLimiter {
     private record Slot(String site, long sinceNanos) {}
@@ -15,33 +16,30 @@ public final class SwitchLimiter {
     private final Timeouts timeouts;
     private final TreeMap<String, Slot> slots = new TreeMap<>();
 
-    /** The groups that are in a planned switch. They take no turn from groups that have lost their primary. */
+    /** The groups in a switchover. They do not take slots from groups that have lost their primary. */
     private final TreeSet<String> switchovers = new TreeSet<>();
 
     private final TreeSet<String> queued = new TreeSet<>();
 
-    /**
-     * True while the groups are asked in the order of their importance. A group that is refused now may have its turn before others are
-     * asked.
-     */
+    /** True while groups are evaluated in priority order. Only then may a group take a slot while others are queued. */
     private boolean inPriorityOrder;
 
     public SwitchLimiter(Timeouts timeouts) {
         this.timeouts = timeouts;
     }
 
-    /** A switch begins; where it has begun already nothing changes. */
+    /** Takes a slot for the group's failover. Idempotent. */
     public void onFailoverStarted(Group group, long nowNanos) {
         slots.putIfAbsent(group.name(), new Slot(group.primaryMember().site(), nowNanos));
         queued.remove(group.name());
     }
 
-    /** A planned switch begins. */
+    /** Records the start of a switchover. */
     public void onSwitchoverStarted(String group) {
         switchovers.add(group);
     }
 
-    /** No switch of the group is under way. */
+    /** Records that the group has no switch in progress. */
     public void onSwitchEnded(String group) {
         slots.remove(group);
         switchovers.remove(group);
@@ -51,7 +49,7 @@ public final class SwitchLimiter {
         return inPriorityOrder;
     }
 
-    /** How many other groups are being switched, planned or not. */
+    /** The number of other groups in a switchover or failover. */
     public int otherSwitches(String group, long nowNanos) {
         TreeSet<String> active = new TreeSet<>(switchovers);
         slots.forEach((name, slot) -> {
@@ -67,7 +65,7 @@ public final class SwitchLimiter {
         return Timeouts.nanos((long) MassFailureSettings.SLOT_EXPIRY_TIMEOUTS * timeouts.heartbeatTimeoutMillis());
     }
 
-    /** All groups are asked now, the most important first, until {@link #endPass}. */
+    /** Starts a pass that evaluates all groups in priority order, until {@link #endPass}. */
     public void beginPass() {
         queued.clear();
         inPriorityOrder = true;
@@ -89,7 +87,7 @@ public final class SwitchLimiter {
         return slots.size();
     }
 
-    /** Why a switch of this group can't begin yet; null where it can. */
+    /** The reason why a switch of this group cannot start yet; null if it can. */
     @Nullable
     public String queuedReason(Group group, long nowNanos) {
         if (!inPriorityOrder && !queued.isEmpty()) {

@@ -4,19 +4,19 @@ import org.haarbiter.common.model.Leases;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The times by which the rules judge. Milliseconds unless the name says otherwise.
+ * The timeouts and limits that the rules use. Milliseconds unless the name says otherwise.
  *
- * @param heartbeatTimeoutMillis the silence after which a member is suspect
- * @param leaseMillis how long a primary may write after the heartbeat that was answered
- * @param maxClockDriftPerMille allowance for clocks that run at different speeds, in thousandths of the lease
- * @param replicaWaitMillis how long to wait for the remaining reachable replicas once the switch has begun
- * @param waits how long a step may take, or must have lasted, before the leader goes on
+ * @param heartbeatTimeoutMillis the time without a heartbeat after which a member is unreachable
+ * @param leaseMillis how long a primary may accept writes after a heartbeat that renewed its lease
+ * @param maxClockDriftPerMille allowance for clock drift, in thousandths of the lease
+ * @param replicaWaitMillis how long to wait for the remaining reachable replicas once the switch has started
+ * @param waits timeouts and delays of individual steps
  * @param policies the policies that groups get on adoption
  * @param onQuorumLoss the behaviour of primaries without masters
  * @param massFailure the limits that apply when many groups lose their primaries at once
  * @param cooldown the wait between two automatic failovers of a group
- * @param readMaxLagMillis the largest lag of a replica that reading clients are sent to
- * @param hooks how switches wait for the executables that are run beside them
+ * @param readMaxLagMillis the maximum lag of a replica that serves reads
+ * @param hooks how long switches wait for hooks
  */
 public record Timeouts(
         int heartbeatTimeoutMillis,
@@ -31,12 +31,12 @@ public record Timeouts(
         int readMaxLagMillis,
         HookTimeouts hooks) {
     /**
-     * How long a step may take, or must have lasted, before the leader goes on.
+     * Timeouts and delays of individual steps.
      *
-     * @param drainTimeoutMillis how long a planned switch may keep the primary drained before it is given up. Also how long a manual
-     *     failover, or any failover of a Redis group, waits for a replica that runs and isn't sealed
-     * @param adoptionDelayMillis how long an unambiguous topology must have stood before it is adopted
-     * @param syncReplicaTimeoutMillis how long commits may wait for acknowledgements that nobody gives before fewer are asked for
+     * @param drainTimeoutMillis how long a switchover may keep the primary drained before it is aborted. Also how long
+     *     a manual failover, or any failover of a Redis group, waits for a running replica to be sealed
+     * @param adoptionDelayMillis how long an unambiguous topology must be stable before it is adopted
+     * @param syncReplicaTimeoutMillis how long commits may block on missing acks before the required acks are lowered
      */
     public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {}
 
@@ -46,7 +46,7 @@ public record Timeouts(
         return leaseMillis * (1_000L + maxClockDriftPerMille) / 1_000 + heartbeatTimeoutMillis + replicaWaitMillis;
     }
 
-    /** Why a candidate's lag can't be limited to so many milliseconds; null where it can. */
+    /** The reason why this lag limit is invalid; null if it is valid. */
     public @Nullable String lagLimitProblem(long maxLagMillis) {
         long min = minLagLimitMillis(leaseMillis, maxClockDriftPerMille, heartbeatTimeoutMillis, replicaWaitMillis);
         return maxLagMillis > 0 && maxLagMillis < min
@@ -56,12 +56,14 @@ public record Timeouts(
                 : null;
     }
 
-    /** How long after the newest possible renewal a lease has surely run out, in nanoseconds. */
+    /** The time after the latest possible renewal by which a lease has certainly expired, in nanoseconds. */
     long leaseWaitNanos() {
         return nanos(leaseMillis) * (1_000 + maxClockDriftPerMille) / 1_000;
     }
 
-    /** The time after the end of its lease by which a primary whose commits wait for acknowledgements has surely closed, in nanoseconds. */
+    /**
+     * The time after lease expiry by which a primary whose commits wait for acks is certainly fenced, in nanoseconds.
+     */
     long fenceWaitNanos() {
         return nanos(Leases.fencingMillis(leaseMillis)) * (1_000 + maxClockDriftPerMille) / 1_000;
     }

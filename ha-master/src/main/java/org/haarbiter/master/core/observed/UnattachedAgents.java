@@ -7,8 +7,9 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
 
 /**
- * The agents of a group that are heard but haven't reached their servers since their own start. Their reports say nothing about a
- * server, so the server's last report and its silence stay as they are. Operators are told why. Confined to the arbiter's thread.
+ * The reachable agents of a group that have not connected to their servers since they started. Their reports carry no
+ * server state, so they neither replace the server's last report nor reset its heartbeat timeout. They are kept to
+ * explain that to operators. Confined to the arbiter's thread.
  */
 public final class UnattachedAgents {
     private record LastHeartbeat(MemberReport report, long session, long arrivedNanos) {}
@@ -30,7 +31,7 @@ public final class UnattachedAgents {
                 heartbeat.report().member(), (member, last) -> last.session() == heartbeat.session() ? null : last);
     }
 
-    /** Forgets the agents that weren't heard since this moment: they have ended, or can't reach this master. */
+    /** Drops the agents that have not reported since this time: they have exited or cannot reach this master. */
     public void expireBefore(long nanos) {
         if (!heartbeats.isEmpty()) {
             heartbeats.values().removeIf(last -> last.arrivedNanos() < nanos);

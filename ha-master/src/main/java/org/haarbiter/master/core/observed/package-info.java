@@ -1,4 +1,4 @@
-/** The reports that a leader has heard from its groups, and the conclusions from silence and time. */
+/** The observed state: agent reports, and the conclusions drawn from timeouts and elapsed time. */
 @NullMarked
 package org.haarbiter.master.core.observed;
 

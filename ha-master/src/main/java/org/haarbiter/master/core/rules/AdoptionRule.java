@@ -45,7 +45,7 @@ public final class AdoptionRule {
         return ownerProblem != null ? new Block(ownerProblem) : checkUnowned(snapshot);
     }
 
-    /** Why the group isn't adopted whatever its agents report, as a sentence; null unless another cluster keeps it. */
+    /** The message that blocks adoption if another arbiter cluster owns the group; otherwise null. */
     public static @Nullable String foreignOwnerReason(GroupSnapshot snapshot) {
         return snapshot.fleet().ownerCluster().isEmpty()
                 ? null
@@ -57,7 +57,10 @@ public final class AdoptionRule {
                         + ")";
     }
 
-    /** Why not even an operator may adopt the group; null unless one of its servers runs in a mode that agents cannot manage. */
+    /**
+     * Blocks even manual adoption if one of the group's servers runs in a mode that agents cannot manage; otherwise
+     * null.
+     */
     public static @Nullable Block unsupportedMember(GroupSnapshot snapshot) {
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             Problem unsupported = lastReport.report().eligibility().unsupportedMode();
@@ -70,7 +73,7 @@ public final class AdoptionRule {
         return null;
     }
 
-    /** The verdict on a group that isn't adopted, if no other cluster kept it. */
+    /** The verdict on an unadopted group, ignoring ownership by another arbiter cluster. */
     public static Verdict checkUnowned(GroupSnapshot snapshot) {
         if (snapshot.fleet().nameConflict() != null) {
             return new Block(snapshot.fleet().nameConflict());
@@ -146,7 +149,7 @@ public final class AdoptionRule {
         }
         List<Problem> blockers = root.report().eligibility().blockers();
         if (!blockers.isEmpty()) {
-            // Once adopted it would be fenced and opened by an agent that can't do either.
+            // After adoption its agent would have to fence it and enable writes, and it can do neither.
             return new Block(
                     "not adopted: " + root.report().member() + " can't do a primary's work: "
                             + blockers.get(0).message(),
@@ -204,7 +207,10 @@ public final class AdoptionRule {
         return Remedy.run("To name the primary once it is running", "promote " + snapshot.name() + " " + primary);
     }
 
-    /** Why a read-only member may lack writes: the agents know of another primary that the log does not. Null if they do not. */
+    /**
+     * The reason why a read-only member may be missing writes: the agents know of another primary that the log does
+     * not. Otherwise null.
+     */
     public static @Nullable String staleReason(GroupSnapshot snapshot, ReceivedReport member) {
         Group group = snapshot.group();
         EpochReports epochs = snapshot.agents().epochs();
@@ -219,8 +225,8 @@ public final class AdoptionRule {
     }
 
     /**
-     * Explains that adoption waits for agents that haven't reached their servers. A part of a group isn't enough: an unseen server may
-     * be its primary.
+     * Explains that adoption waits for agents that have not connected to their servers. Part of a group is not enough,
+     * because an unseen server may be its primary.
      */
     private static String unattachedMessage(GroupSnapshot snapshot) {
         List<String> names = List.copyOf(snapshot.agents().unattached().keySet());
@@ -229,7 +235,10 @@ public final class AdoptionRule {
                 : "not adopted: the agents of " + String.join(", ", names) + " haven't reached their servers yet";
     }
 
-    /** The differences from an operator's announcement, with the remedy; null if there are none, or nothing was announced. */
+    /**
+     * The differences from the group's registration, with the remedy; null if there are none or the group is not
+     * registered.
+     */
     public static @Nullable String registrationMismatch(GroupSnapshot snapshot) {
         RegisteredGroup registered = snapshot.fleet().registered();
         if (registered == null) {
@@ -278,7 +287,7 @@ public final class AdoptionRule {
         Policy policy = outdated == null ? snapshot.policyOnAdoption(primary.positionKind()) : outdated.policy();
         TreeMap<String, Member> members = new TreeMap<>();
         if (outdated != null) {
-            // A member that does not report may have been left behind by a switch that the log lacks.
+            // A member that does not report may have missed a switch that is not in the log.
             outdated.members()
                     .forEach((name, m) -> members.put(
                             name,
@@ -293,9 +302,9 @@ public final class AdoptionRule {
         }
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             MemberReport report = lastReport.report();
-            // Whoever follows the primary may have acknowledged, and counts even while it is down. Others join once
-            // they are fenced and their history is known: one that took writes before may have commits that still
-            // wait, and show in no position until its server is restarted.
+            // A replica of the primary may have sent acks, and counts even while it is down. Other members join once
+            // they are fenced and their history is known: a former writer may have commits that are still waiting, and
+            // that appear in no position until its server restarts.
             boolean replicates = (primary.positionKind().streamed()
                             ? !report.writable()
                             : primary.address().equals(report.source()))
@@ -318,7 +327,7 @@ public final class AdoptionRule {
                 new Group.History(ConsecutiveFailovers.NONE, WriterHistory.UNKNOWN, MembershipHistory.NONE),
                 new Group.DnsState(new TreeMap<>(), ServingMembers.ofAll(members.navigableKeySet()), 0),
                 PendingHooks.NONE);
-        // A primary that is open already promises only what it does already; a fenced one opens on our terms.
+        // A writable primary guarantees only the acks that it already requires; a fenced one starts with the policy's.
         int requiredAcks =
                 primary.writable() ? Math.min(primary.requiredAcks(), group.desiredAcks()) : group.initialAcks();
         return new Fire(

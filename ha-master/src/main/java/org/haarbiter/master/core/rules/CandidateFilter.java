@@ -6,11 +6,11 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Phase;
 
-/** Says whether a member may be the candidate of a switch after a failure, whatever it holds. */
+/** Decides whether a member may be a failover candidate, regardless of its position. */
 final class CandidateFilter {
     private CandidateFilter() {}
 
-    /** True if the member may be promoted by the rules, or is the one that an operator has named. */
+    /** True if the rules may promote the member, or an operator has named it. */
     static boolean isEligible(GroupSnapshot snapshot, ReceivedReport lastReport, Phase.Sealing sealing) {
         return sealing.target() == null
                 ? EligibilityCheck.isElectable(
@@ -21,8 +21,8 @@ final class CandidateFilter {
     }
 
     /**
-     * True if a member that took writes before may be the primary again. The obstacles that its agent finds existed then too, and no
-     * other candidate is there.
+     * True if a former primary may be promoted again. Its agent's blockers are ignored: they existed before too, and
+     * there is no other candidate.
      */
     static boolean isEligibleAgain(GroupSnapshot snapshot, ReceivedReport lastReport, Phase.Sealing sealing) {
         String name = lastReport.report().member();

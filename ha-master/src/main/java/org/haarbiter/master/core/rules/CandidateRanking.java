@@ -8,14 +8,15 @@ import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 
-/** Picks the primary among several members that are all eligible. Stateless. */
+/** Ranks eligible candidates. Stateless. */
 public final class CandidateRanking {
     private CandidateRanking() {}
 
     /**
-     * The best of the given members, all of which are eligible. Members outside evacuated sites come first, then members that aren't
-     * marked to be promoted last. Next comes the oldest release, since no older server could follow a newer one. Then comes the member
-     * that has applied the most, so that it opens soonest. Priority, the old primary's site and the name break ties, in this order.
+     * The best of the given eligible members. Members outside evacuated sites come first, then members that are not
+     * marked to be promoted last. Next comes the oldest server version, because an older server cannot replicate from a
+     * newer one. Then comes the member that has applied the most, so that it becomes writable soonest. Priority, the
+     * old primary's site and the name break ties, in this order.
      */
     public static ReceivedReport best(GroupSnapshot snapshot, List<ReceivedReport> all) {
         String site = snapshot.adopted().primaryMember().site();
@@ -46,8 +47,8 @@ public final class CandidateRanking {
     }
 
     /**
-     * True if the member's address suits the write name, which can lead only to an IP address. If the primary has no IP address, nobody
-     * relies on that name.
+     * True if the member's address suits the write name, which can resolve only to an IP address. If the primary has no
+     * IP address, no client relies on that name.
      */
     private static boolean hasUsableDnsAddress(GroupSnapshot snapshot, ReceivedReport lastReport) {
         return !snapshot.adopted().primaryMember().address().numeric()

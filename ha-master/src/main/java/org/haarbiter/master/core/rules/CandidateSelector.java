@@ -24,17 +24,17 @@ import org.haarbiter.master.core.state.SwitchEntries.CandidateSelected;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
-/** Chooses the member that becomes the primary. */
+/** Selects the member that becomes the primary. */
 public final class CandidateSelector {
     private static final String RETURNED_PROOF =
             "the candidate before it opened nothing, and it holds all that clients were promised";
 
-    /** The follower that takes over in a planned switch without a named candidate; null if none can. */
+    /** The replica to promote in a switchover without a named candidate; null if none is eligible. */
     public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot) {
         return bestReplica(snapshot, replica -> true);
     }
 
-    /** The best of the wanted followers. */
+    /** The best eligible replica that matches the filter; null if there is none. */
     public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot, Predicate<Member> filter) {
         List<ReceivedReport> eligible = new ArrayList<>();
         for (Member replica : snapshot.reachableReplicas()) {
@@ -58,12 +58,12 @@ public final class CandidateSelector {
     }
 
     /**
-     * What a choice starts from.
+     * The input of a selection.
      *
-     * @param sealed the followers that are sealed at this epoch
-     * @param candidates those of them that hold the most, and may be promoted
-     * @param oldPrimary the old primary, if it may take over again
-     * @param returnedMember a member that was away, and may take over
+     * @param sealed the replicas that are sealed at this epoch
+     * @param candidates the most advanced of them that may be promoted
+     * @param oldPrimary the old primary, if it may be promoted again
+     * @param returnedMember a member that was out of sync and may be promoted
      * @param wantsOtherPrimary see {@link #wantsOtherPrimary}
      */
     private record Selection(
@@ -74,11 +74,12 @@ public final class CandidateSelector {
             @Nullable ReceivedReport returnedMember,
             boolean wantsOtherPrimary) {}
 
-    /** The first question: who is sealed? */
+    /** Step 1: waits for the replicas to be sealed. */
     private static Verdict awaitSeals(GroupSnapshot snapshot, Phase.Sealing original) {
         Group group = snapshot.adopted();
-        // A member that an operator named has as long as a planned switch. Then any will do: the group takes no writes.
-        // If a loss was accepted for the named member, it is waited for while it runs.
+        // A target that an operator named gets the drain timeout. After that any candidate is accepted, because the
+        // group has no writable primary. If data loss was accepted for the target, the switch waits as long as it is
+        // running.
         String target = original.target();
         boolean targetTimedOut = target != null
                 && !(original.acceptDataLoss() && snapshot.isInState(ServerState.RUNNING, target))
@@ -101,7 +102,7 @@ public final class CandidateSelector {
                 unsealed.add(replica.name());
             }
         }
-        // A write that Redis has confirmed to a waiting client may be on a single replica, and that one busy just now.
+        // A write that Redis has confirmed to a waiting client may be on a single replica, which may be busy right now.
         int waitMillis = group.positionKind().resyncsAutomatically()
                 ? Math.max(
                         snapshot.timeouts().replicaWaitMillis(),
@@ -114,8 +115,8 @@ public final class CandidateSelector {
     }
 
     /**
-     * True while the old primary must not take over again, because the switch is meant to replace it and a replica may only be late. A
-     * replica that is trying to reconnect to its source can take seconds to seal.
+     * True while the old primary must not be promoted again, because the switch is meant to replace it and a replica
+     * may just be slow. A replica that is trying to reconnect to its source can take seconds to seal.
      *
      * @param sealPending true if a running replica is not sealed yet
      */
@@ -132,7 +133,10 @@ public final class CandidateSelector {
                 && snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis);
     }
 
-    /** The second question: can the old primary still write? Acknowledgements make that irrelevant; others wait until it can't. */
+    /**
+     * Step 2: checks whether the old primary can still write. Required acks make that irrelevant; other groups wait
+     * until it is fenced.
+     */
     private static Verdict selectAmongSealed(
             GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed, boolean wantsOtherPrimary) {
         Group group = snapshot.adopted();
@@ -177,7 +181,7 @@ public final class CandidateSelector {
         return selectByPositions(snapshot, selection, fenceProof);
     }
 
-    /** The third question, for a lossless group of MySQL or MariaDB: what is proved? */
+    /** Step 3 for a lossless MySQL or MariaDB group: selects a candidate for which the lossless proof holds. */
     private static Verdict selectByAcks(GroupSnapshot snapshot, Selection selection, @Nullable String fenceProof) {
         Group group = snapshot.adopted();
         Phase.Sealing sealing = selection.sealing();
@@ -246,9 +250,9 @@ public final class CandidateSelector {
     }
 
     /**
-     * The third question, for all other groups.
+     * Step 3 for all other groups: selects by position.
      *
-     * @param fenceProof why the old primary surely takes no writes
+     * @param fenceProof the evidence that the old primary is not writable
      */
     private static Verdict selectByPositions(GroupSnapshot snapshot, Selection selection, String fenceProof) {
         Group group = snapshot.adopted();
@@ -330,7 +334,7 @@ public final class CandidateSelector {
                         + describeLoss(snapshot, best));
     }
 
-    /** No replica can take over: the old primary does, if it is back. */
+    /** No replica can be promoted: selects the old primary if it has returned. */
     private static Verdict withoutCandidate(GroupSnapshot snapshot, Selection selection) {
         Group group = snapshot.adopted();
         Phase.Sealing sealing = selection.sealing();
@@ -341,7 +345,7 @@ public final class CandidateSelector {
                     "a person wants another primary than " + group.primary() + ", and " + noCandidateReason(sealed));
         }
 
-        // Where nobody else is left its own history is the newest there is, even if a restart has shortened it.
+        // With no other member left, its history is the newest available, even if a restart has truncated it.
         boolean complete = oldPrimary != null;
         oldPrimary = complete ? oldPrimary : OldPrimaryFenceCheck.sealedReport(snapshot, group.primary());
         if (oldPrimary != null && !complete && LosslessProof.unsealedMayBeAhead(group, sealed)) {
@@ -369,8 +373,8 @@ public final class CandidateSelector {
     }
 
     /**
-     * The position that the candidate must have applied before it opens. Transactions that it can't apply are lost if an operator has
-     * accepted that.
+     * The position that the candidate must apply before it becomes writable. Transactions that it cannot apply are
+     * dropped if an operator has accepted data loss.
      */
     private static Position targetPosition(ReceivedReport candidate, Phase.Sealing sealing) {
         MemberReport report = candidate.report();
@@ -394,7 +398,7 @@ public final class CandidateSelector {
                 Remedy.manualRecovery(snapshot));
     }
 
-    /** Describes the writes that the old primary had and the candidate lacks, as far as they are known. */
+    /** Describes the old primary's writes that the candidate is known to be missing. */
     private static String describeLoss(GroupSnapshot snapshot, ReceivedReport candidate) {
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         if (primary == null) {
@@ -404,7 +408,10 @@ public final class CandidateSelector {
         return missing.isEmpty() ? "" : "; lost at least " + missing.abbreviated();
     }
 
-    /** Names the members that were or may have been restored, and the members to start, as the end of a sentence; empty if none was. */
+    /**
+     * A message suffix that names the members that were or may have been restored, and the members to start; empty if
+     * there was no restore.
+     */
     static String describeRestores(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         StringBuilder text = new StringBuilder();
@@ -427,7 +434,7 @@ public final class CandidateSelector {
                 text.append("; " + member + " was restarted, and nothing shows yet that its data is current");
             }
         }
-        // The advice that follows names this member already.
+        // The remedy that follows already names this member.
         absent.remove(group.history().writerHistory().lastWritable());
         return text.isEmpty() || absent.isEmpty()
                 ? text.toString()
@@ -448,8 +455,8 @@ public final class CandidateSelector {
             String proof) {
         Group group = snapshot.adopted();
         TreeSet<String> compatible = new TreeSet<>();
-        // The followers of a primary hold nothing that it lacks, unless it has lost something itself; of other
-        // members only the final positions count. A restarted SQL server may have been restored unnoticed.
+        // A primary's replicas cannot be ahead of it unless it has lost data. For any other candidate, only sealed
+        // positions count. A restarted SQL server may have been restored unnoticed.
         boolean primaryKeepsAll = candidate.report().member().equals(group.primary())
                 && targetPosition.covers(candidate.received())
                 && !(group.positionKind().gtidBased() && LosslessProof.wasRestarted(group, candidate))

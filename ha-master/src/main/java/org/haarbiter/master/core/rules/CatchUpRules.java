@@ -17,9 +17,9 @@ import org.haarbiter.master.core.state.SwitchEntries.PreparationAborted;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
 import org.haarbiter.master.core.state.Trigger;
 
-/** The time before a planned switch, in which the primary writes on. */
+/** The preparation phase of a switchover, in which the primary is still writable. */
 final class CatchUpRules {
-    /** A candidate of a planned switch that lags by no more than this, in ms, catches up within the time for draining. */
+    /** A switchover candidate with at most this lag, in ms, catches up within the drain timeout. */
     private static final long MAX_LAG_MILLIS = 1_000;
 
     /** {@link Rule#PREPARE}. */
@@ -115,8 +115,8 @@ final class CatchUpRules {
     }
 
     /**
-     * True if the replica that went ahead has caught up. Its new source first searches its own log for what to send, which takes seconds
-     * with gigabytes of log. Meanwhile the first write after the switch would wait for its acknowledgement.
+     * True if the repointed replica has caught up. Its new source first scans its log for the start position, which
+     * takes seconds with gigabytes of log. The first write after the switch would wait that long for its ack.
      */
     private static boolean hasCaughtUp(GroupSnapshot snapshot, String repointedReplica) {
         ReceivedReport lastReport = snapshot.reportOf(repointedReplica);

@@ -10,7 +10,7 @@ import org.haarbiter.master.core.state.DnsEntries.DnsPublished;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.TrafficClass;
 
-/** The rules about the names that the DNS servers show for a group. Stateless. */
+/** The rules about a group's DNS records. Stateless. */
 final class DnsRules {
     private DnsRules() {}
 

@@ -15,7 +15,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchAborted;
 import org.haarbiter.master.core.state.Trigger;
 
-/** The rules for a planned switch whose primary no longer takes writes. Stateless. */
+/** The rules for the drain phase of a switchover, in which the primary no longer accepts writes. Stateless. */
 final class DrainRules {
     private DrainRules() {}
 
@@ -32,7 +32,7 @@ final class DrainRules {
                         snapshot,
                         Trigger.DRAIN_LOST,
                         group.primary() + " was lost while drained: " + failureReason,
-                        // The service is down now: whoever is best, not whom a person had wished for.
+                        // The service is down now, so select the best candidate instead of the operator's target.
                         null);
     }
 
@@ -60,7 +60,7 @@ final class DrainRules {
         }
         ReceivedReport best = CandidateRanking.best(snapshot, ready);
         if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
-            // What was acknowledged last may be in the stream only.
+            // The last acknowledged writes may exist only in the stream.
             return snapshot.knowsEndOfStream(best)
                     ? CandidateSelector.select(
                             snapshot,

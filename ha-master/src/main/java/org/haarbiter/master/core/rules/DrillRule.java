@@ -8,7 +8,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 
-/** A drill that kills the server of a primary. Stateless. */
+/** The rule for a drill that kills the primary's server. Stateless. */
 final class DrillRule {
     private DrillRule() {}
 
@@ -22,7 +22,7 @@ final class DrillRule {
         if (failureReason != null) {
             return new Skip("the drill has hit " + group.primary() + ": " + failureReason);
         }
-        // Its permission to write isn't renewed meanwhile, and must not run out.
+        // The primary's lease is not renewed during the drill and must not expire.
         int timeoutMillis = snapshot.timeouts().leaseMillis() / 2;
         if (snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)) {
             return new Skip("the agent of " + group.primary() + " is to kill its server");

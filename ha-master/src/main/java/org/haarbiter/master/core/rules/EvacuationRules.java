@@ -19,23 +19,25 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
 
-/** Planned switches that move primaries away from an evacuated site, and back. */
+/** The rules that move primaries out of an evacuated site, and back, by switchover. */
 public final class EvacuationRules {
 
-    /** An abandoned switch is tried again after this many times the drain limit. The cause of the candidate's lag may pass. */
+    /**
+     * An aborted switchover is retried after this many drain timeouts, because the candidate's lag may be temporary.
+     */
     private static final int RETRY_DRAIN_TIMEOUTS = 4;
 
     /**
      * The target of a group's move.
      *
-     * @param target the member that would take over; empty if none can now
-     * @param problem the reason why no member can take over; empty if one can
+     * @param target the member that would be promoted; empty if none is eligible now
+     * @param problem the reason why no member can be promoted; empty if one can
      */
     public record Move(String target, String problem) {}
 
     private EvacuationRules() {}
 
-    /** True if the group is to leave a site or to return to one, whether or not it can now. */
+    /** True if the group should leave a site or fail back to one, whether or not it can now. */
     public static boolean isMoveDesired(GroupSnapshot snapshot) {
         for (Map.Entry<String, SiteState> entry : snapshot.fleet().sites().entrySet()) {
             Evacuation evacuation = entry.getValue().evacuation();
@@ -73,7 +75,7 @@ public final class EvacuationRules {
     }
 
     /**
-     * The move that a group would make back to a site now: to its former primary there, or to another member there.
+     * The move that would fail a group back to a site now: to its former primary, or else to another member there.
      *
      * @param formerPrimary the member that was the group's primary in that site
      */
@@ -146,7 +148,7 @@ public final class EvacuationRules {
         return new Fire(SwitchoverInitiator.preparation(snapshot, move.target(), "rule " + rule, message), message);
     }
 
-    /** Why the group can't be switched over as planned now, wherever to; null where it can. */
+    /** The reason why the group cannot switch over now, to any target; null if it can. */
     private static @Nullable String moveBlocker(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Steady)) {
@@ -174,7 +176,7 @@ public final class EvacuationRules {
                 : "nobody outside " + site + " can take over: " + String.join("; ", reasons);
     }
 
-    /** Why a member can't take over as planned. */
+    /** The reason why a member cannot be a switchover target. */
     private static String ineligibleReason(GroupSnapshot snapshot, String name) {
         Member member = snapshot.adopted().member(name);
         ReceivedReport lastReport = snapshot.reportOf(name);

@@ -11,9 +11,9 @@ import org.haarbiter.master.core.state.SwitchEntries.SwitchStarted;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
-/** Begins switches that no operator has asked for. */
+/** Starts automatic failovers. */
 final class FailoverInitiator {
-    /** Why the group's primary can't be counted on any more; null where it can. */
+    /** The reason why the group's primary counts as failed; null if it does not. */
     static @Nullable String failureReason(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
         ReceivedReport lastReport = snapshot.reportOf(primary);
@@ -32,7 +32,7 @@ final class FailoverInitiator {
                 : null;
     }
 
-    /** Begins a switch only where it could end well: enough replicas can be sealed, or one can be promoted. */
+    /** Starts a failover only if it could succeed: enough replicas can be sealed, or one can be promoted. */
     static Verdict startIfReady(GroupSnapshot snapshot, Trigger trigger, String cause) {
         Readiness readiness = Readiness.of(snapshot);
         if (!readiness.blockers().isEmpty()) {

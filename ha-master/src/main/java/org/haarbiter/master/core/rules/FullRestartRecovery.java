@@ -15,16 +15,16 @@ import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses a primary when the old primary was restarted and no member that kept running can take over, as after a power cut.
- * Restarted servers can't be compared by positions, since Redis begins a new history then. But each agent knows how much the restart
- * can have cost its server.
+ * Selects a primary when the old primary was restarted and no member that kept running can be promoted, as after a
+ * power failure. Restarted servers cannot be compared by position, because Redis starts a new history on restart.
+ * Instead, each agent reports an upper bound on its server's data loss.
  */
 final class FullRestartRecovery {
 
-    /** Servers that were restarted together come back within so long of each other. */
+    /** Servers that were restarted together are expected to return within this time of each other. */
     static final long RESTART_WINDOW_NANOS = Timeouts.nanos(10_000);
 
-    /** The verdict on such an outage; null if this isn't one, or nothing is known that would decide it. */
+    /** The verdict on a full restart; null if this is not one, or the available information does not decide it. */
     static @Nullable Verdict check(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         ReceivedReport oldPrimary = OldPrimaryFenceCheck.sealedReport(snapshot, group.primary());
@@ -150,8 +150,8 @@ final class FullRestartRecovery {
     }
 
     /**
-     * True if another member got further than this restarted one. Members of unrelated histories count only if no other is related: then it
-     * is not known which side is outdated.
+     * True if another member is ahead of this restarted one. Members with unrelated histories count only if none is
+     * related, because it is then unknown which side is outdated.
      */
     private static boolean isBehindAnother(ReceivedReport member, List<ReceivedReport> all) {
         if (!member.hasPriorPosition()) {
@@ -168,7 +168,7 @@ final class FullRestartRecovery {
         return (related.isEmpty() ? others : related).stream().anyMatch(member::isBehind);
     }
 
-    /** Chooses a replica that has what a restored primary had before, once all replicas can be compared. */
+    /** Selects a replica that has the data that a restored primary had before, once all replicas can be compared. */
     private static Verdict afterRollback(
             GroupSnapshot snapshot, Phase.Sealing sealing, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
@@ -205,7 +205,7 @@ final class FullRestartRecovery {
                 message + ", and " + best.report().member() + " has the newest");
     }
 
-    /** A member, following or not, that may have what the others lack, or one that was removed and has data; null where there is none. */
+    /** A member, in sync or not, that may have data, or a removed member that may; null if there is none. */
     private static @Nullable String memberThatMayHaveData(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         for (String member : group.members().keySet()) {
@@ -226,8 +226,8 @@ final class FullRestartRecovery {
     }
 
     /**
-     * A follower that ran on and may hold more than a restarted one, if losses are bounded; otherwise null. A restart that cost nothing
-     * says nothing of how far behind the server was.
+     * With bounded durability, a replica that kept running and may be ahead of the restarted one; otherwise null. A
+     * restart without loss does not show how far behind the server was.
      */
     private static @Nullable ReceivedReport survivorPossiblyAhead(
             GroupSnapshot snapshot, ReceivedReport restarted, List<ReceivedReport> eligible) {
@@ -265,7 +265,7 @@ final class FullRestartRecovery {
                 snapshot, snapshot.adopted().member(replica.report().member()));
     }
 
-    /** True if the candidate holds all that it ever acknowledged, and lacks no more than the policy allows. */
+    /** True if the candidate has everything that it ever acknowledged, and is within the policy's lag limits. */
     private static boolean keptRunning(GroupSnapshot snapshot, ReceivedReport candidate) {
         return candidate.report().historyComplete()
                 && (snapshot.adopted().durability() != Durability.BOUNDED
@@ -286,9 +286,11 @@ final class FullRestartRecovery {
                         : "may lack what was written in the last " + lostMillis + " ms before";
     }
 
-    /** The members that lack the least, according to their agents and the other members' positions; never empty. */
+    /**
+     * The members with the least data loss, according to their agents and the other members' positions; never empty.
+     */
     static List<ReceivedReport> withLeastLoss(GroupSnapshot snapshot, List<ReceivedReport> eligible) {
-        // A restored member's estimate of its loss is worth nothing.
+        // A restored member's estimate of its loss is unreliable.
         List<ReceivedReport> upToDate = eligible.stream()
                 .filter(lastReport -> !wasRolledBack(lastReport, eligible))
                 .toList();
@@ -301,8 +303,8 @@ final class FullRestartRecovery {
         List<ReceivedReport> tied = pool.stream()
                 .filter(lastReport -> lostMillis(lastReport) == minLoss)
                 .toList();
-        // Of those of whom nobody knows, one that is still of the group's history has run on; the newest part of it
-        // first.
+        // Among members with unknown loss, one that is still on the group's history has kept running. Prefer the latest
+        // part of that history.
         List<ReceivedReport> onCurrentHistory = LosslessProof.onCurrentHistory(snapshot, tied);
         Position newest = snapshot.agents().history().newest();
         List<ReceivedReport> latest = newest == null

@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 /** Computes the leader's goal for each member, as a function of the log and of the agents' reports. */
 public final class GoalPlanner {
     /**
-     * The largest lag of a follower that counts as close. Commits that begin to wait for a follower with more lag would wait until it
-     * has caught up. If agents report seldom, no lag is known to be less than a silence.
+     * The maximum lag of a replica that counts as caught up. Commits that start to wait for a replica with more lag
+     * would block until it catches up. With infrequent reports, no lag is known to be below the heartbeat timeout.
      */
     private static final int MAX_LAG_MILLIS = 2_000;
 
@@ -38,10 +38,10 @@ public final class GoalPlanner {
     /**
      * The goal of a member.
      *
-     * @param group the group as the log has it; null while it isn't adopted
+     * @param group the group's replicated state; null until it is adopted
      * @param lastReport the latest report of the member
      * @param reports the latest report of each member, by name
-     * @param history the positions that the group's primaries were heard to hold
+     * @param history the positions that the group's primaries have reported
      */
     public static Goal goalFor(
             @Nullable Group group,
@@ -58,23 +58,23 @@ public final class GoalPlanner {
     }
 
     /**
-     * The goal of a member whose group is steady and has had no news since the member got its last goal. It equals what {@link #goalFor}
-     * finds, at a fraction of the cost.
+     * The goal of a member whose group is steady and unchanged since the member got its last goal. Equals the result of
+     * {@link #goalFor}, at a fraction of the cost.
      *
-     * @param primary the latest report of the group's open primary
-     * @return null where the goal depends on figures, and must be found anew
+     * @param primary the latest report of the group's writable primary
+     * @return null if the goal depends on progress values and must be recomputed
      */
     public static @Nullable Goal refresh(Goal lastGoal, Group group, ReceivedReport primary) {
         if (lastGoal.role() == TargetRole.REPLICA) {
             return lastGoal.withPrimaryPosition(primary.report().received());
         }
-        // Whether commits may wait for more depends on how close the followers are.
+        // Whether the required acks can be raised depends on the replicas' lag.
         boolean settled =
                 primary.report().requiredAcks() == group.requiredAcks() && group.desiredAcks() <= group.requiredAcks();
         return lastGoal.role() == TargetRole.PRIMARY && settled ? lastGoal : null;
     }
 
-    /** The running servers at which a replica beside this member's agent must be able to log in, should it have to. */
+    /** The running servers that this member must be able to log in to, in case it has to replicate from them. */
     private static SortedMap<String, HostPort> serversToCheck(
             Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, Timeouts timeouts) {
         TreeMap<String, HostPort> servers = new TreeMap<>();
@@ -108,8 +108,7 @@ public final class GoalPlanner {
         }
         Member member = group.members().get(lastReport.report().member());
         if (member == null) {
-            // A replica of an old primary's is cut off, so that what it holds is final; of anybody else nothing is
-            // known.
+            // Fence a replica of an old primary so that its position is final. Nothing is known about any other server.
             boolean replicatesFromOldPrimary = !lastReport.report().writable()
                     && group.members().values().stream()
                             .anyMatch(m -> !m.name().equals(group.primary())
@@ -172,7 +171,7 @@ public final class GoalPlanner {
                         group.epoch(),
                         TargetRole.REPLICA,
                         source(group, member).address(),
-                        // A planned switch waits for what it says next.
+                        // The switchover waits for the candidate's next report.
                         group.phase() instanceof Phase.Draining draining
                                         && draining.candidate().equals(member.name())
                                         && primary != null
@@ -180,7 +179,7 @@ public final class GoalPlanner {
                                 : "",
                         0,
                         0,
-                        // As long as the log says that commits wait.
+                        // Send acks as long as the log requires them.
                         group.durability() == Durability.LOSSLESS || group.requiredAcks() > 0,
                         primary != null && primary.report().writableEpoch() == group.epoch()
                                 ? primary.report().received()
@@ -190,8 +189,9 @@ public final class GoalPlanner {
     }
 
     /**
-     * True if a sealed member must stay sealed until the new primary has opened. A server of an asynchronous engine, such as Redis,
-     * refuses replicas before it is a primary, and they retry only after a while. Nor does its first write wait for any replica.
+     * True if a sealed member must stay sealed until the new primary is writable. A server of an asynchronous engine,
+     * such as Redis, rejects replicas until it is a primary, and they retry only after a delay. Its first write does
+     * not wait for a replica anyway.
      */
     private static boolean waitsForPromotion(Group group, ReceivedReport lastReport, @Nullable ReceivedReport primary) {
         return group.phase() instanceof Phase.Promoting
@@ -200,7 +200,7 @@ public final class GoalPlanner {
                 && (primary == null || primary.report().writableEpoch() != group.epoch());
     }
 
-    /** The member that a follower follows: the primary, or the candidate if the follower goes ahead in a planned switch. */
+    /** A replica's source: the primary, or the candidate if this is the repointed replica of a switchover. */
     private static Member source(Group group, Member member) {
         String repointedReplica = null;
         String candidate = group.primary();
@@ -238,7 +238,7 @@ public final class GoalPlanner {
                     PeerList.NONE,
                     "a planned switch is under way");
         }
-        // Whoever said that the process is gone may be believed to have lost its permission: never give it back.
+        // A member that reported its process as exited may be assumed to hold no lease, so never grant it one again.
         boolean exited = lastReport.report().state() == ServerState.DEAD;
         if (exited || !lastReport.report().instance().equals(group.primaryInstance())) {
             return fencedGoal(
@@ -276,7 +276,7 @@ public final class GoalPlanner {
                 "primary of epoch " + group.epoch());
     }
 
-    /** How many acknowledgements the primary's commits shall wait for. */
+    /** The number of acks that the primary's commits must wait for. */
     private static int requiredAcks(
             Group group,
             ReceivedReport primary,
@@ -284,7 +284,8 @@ public final class GoalPlanner {
             PositionHistory history,
             Timeouts timeouts) {
         if (primary.hasAcksDrift(group)) {
-            // It is put back once the log says so, or a proof would count on what wasn't.
+            // Restore the setting only after the drift is logged; otherwise the lossless proof would rely on acks that
+            // were not required.
             return primary.report().requiredAcks();
         }
         int desired = group.desiredAcks();
@@ -292,11 +293,11 @@ public final class GoalPlanner {
         if (primary.report().requiredAcks() < desired) {
             syncReplicas = Math.min(syncReplicas, caughtUpReplicas(group, "", primary, reports, history, timeouts));
         }
-        // Fewer only after the log says so; more only when there are enough to answer, or every commit would hang.
+        // Lower only after the log does. Raise only with enough sync replicas, or every commit would block.
         return desired > group.requiredAcks() && syncReplicas >= desired ? desired : group.requiredAcks();
     }
 
-    /** How many followers would acknowledge without delay if this member weren't there. */
+    /** The number of replicas other than this member that would send acks without delay. */
     public static int caughtUpReplicasWithout(GroupSnapshot snapshot, String member) {
         ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
         return primary == null
@@ -310,7 +311,7 @@ public final class GoalPlanner {
                         snapshot.timeouts());
     }
 
-    /** The number of followers, except the named one, that receive from the primary and lack at most its writes of a moment ago. */
+    /** The number of replicas, except the named one, that are receiving from the primary and are nearly caught up. */
     private static int caughtUpReplicas(
             Group group,
             String excluded,
@@ -336,8 +337,8 @@ public final class GoalPlanner {
     }
 
     /**
-     * The donor whose copy may be replacing the member's data right now, since the member's agent is told to take one. Null if there is
-     * none.
+     * The donor from which the member's agent is told to rebuild, so that its data may be being replaced right now;
+     * null if there is none.
      */
     public static @Nullable Member activeDonor(Group group, Member member, Map<String, ReceivedReport> reports) {
         ReceivedReport primary = reports.get(group.primary());
@@ -346,7 +347,7 @@ public final class GoalPlanner {
                 : null;
     }
 
-    /** The donor whose copy replaces the member's data: the chosen donor, or another if that is unavailable; null if there is none. */
+    /** The donor for the member's rebuild: the chosen one, or another if that is unavailable; null if there is none. */
     private static @Nullable Member donor(Group group, Member member, Map<String, ReceivedReport> reports) {
         String desired = member.donor();
         if (desired == null || member.status() != MembershipStatus.OUT_OF_SYNC) {
@@ -359,7 +360,7 @@ public final class GoalPlanner {
                 .orElse(donors.isEmpty() ? null : donors.get(0));
     }
 
-    /** The members that may hand out a copy. Working replicas come first, since a copy puts load on its donor; then the primary. */
+    /** The possible donors. Healthy replicas come first, because a rebuild puts load on its donor; then the primary. */
     public static List<Member> donors(Group group, Map<String, ReceivedReport> reports) {
         List<Member> donors = new ArrayList<>();
         for (Member replica : group.replicas()) {
@@ -384,7 +385,7 @@ public final class GoalPlanner {
         return donors;
     }
 
-    /** The peers that count already, and the peers that will count once the primary's agent has confirmed this list. */
+    /** The current lease peers, and those that become peers once the primary's agent has confirmed this list. */
     private static PeerList peers(Group group, Map<String, ReceivedReport> reports, Timeouts timeouts) {
         if (timeouts.onQuorumLoss() == QuorumLossPolicy.FENCE) {
             return PeerList.NONE;

@@ -16,10 +16,11 @@ import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fails over from a healthy primary whose commits wait because the network separates it from its replicas. Stateless.
+ * Fails over from a healthy primary whose commits block because it is partitioned from its replicas. Stateless.
  *
- * <p>A replica that receives nothing proves no partition: an operator may have stopped it, its password may be wrong, or a large
- * transaction may be in transit. So each replica's agent must also have failed to connect to the primary's server.
+ * <p>A replica that receives nothing does not prove a partition: an operator may have stopped it, its password may be
+ * wrong, or a large transaction may be in transit. So each replica's agent must also have failed to connect to the
+ * primary's server.
  */
 final class IsolatedPrimaryRule {
     /** The time that agents need to confirm a partition: two connection attempts that time out, with a delay between them. */

@@ -18,11 +18,14 @@ import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
-/** Protects a group from a log that went back in time, and brings the log up to date from the agents' reports. Stateless. */
+/**
+ * Protects a group from an outdated log, such as a restored one, and brings the log up to date from the agents'
+ * reports. Stateless.
+ */
 public final class LogRecovery {
     private LogRecovery() {}
 
-    /** True if an agent of the adopted group knows a decision that the log lacks. */
+    /** True if an agent of the adopted group reports a decision that is missing from the log. */
     public static boolean isOutdated(GroupSnapshot snapshot) {
         Group group = snapshot.group();
         return group != null && !snapshot.agents().epochs().unknownTo(group).isEmpty();
@@ -156,12 +159,12 @@ public final class LogRecovery {
         return otherWriter(snapshot, primary);
     }
 
-    /** True if the member's agent still has a primary's goal, and so keeps asking its peers for a lease. */
+    /** True if the member's agent still has a primary's goal, and so keeps requesting a lease from its peers. */
     private static boolean isRequestingPeerLease(ReceivedReport member) {
         return !member.report().peerLeaseStatus().peerNames().isEmpty();
     }
 
-    /** Why another member may take writes under a lease although it is not seen doing so; null if none can. */
+    /** The reason why another member may be writable under a lease without reporting it; null if none can be. */
     public static @Nullable String otherWriter(GroupSnapshot snapshot, ReceivedReport target) {
         Group group = snapshot.group();
         String name = target.report().member();
@@ -185,11 +188,12 @@ public final class LogRecovery {
     }
 
     /**
-     * Restricts a goal while {@link EpochReports#blocksDecisions} holds. No replica gets a goal, so none is repointed or resynchronized. A primary
-     * that the log does not know continues on its peers' leases. The log's primary is fenced if a member knows that it was replaced.
+     * Restricts a goal while {@link EpochReports#blocksDecisions} holds. No replica gets a goal, so none is repointed
+     * or resynchronized. A primary that the log does not know continues on its peers' leases. The log's primary is
+     * fenced if a member knows that it was replaced.
      *
      * @param goal the member's goal according to the log
-     * @return null if the member gets no answer
+     * @return null if the member gets no response
      */
     public static @Nullable Goal restrict(Goal goal, Group group, ReceivedReport member, EpochReports epochs) {
         String name = member.report().member();
@@ -199,7 +203,8 @@ public final class LogRecovery {
         }
         unknown.keySet().retainAll(group.members().keySet());
         if (!unknown.isEmpty() && !EpochReports.newest(unknown).primary().equals(name)) {
-            // An agent that has had no goal cannot open its server, which may be replicating from the newer primary.
+            // An agent that has had no goal cannot enable writes on its server, which may be replicating from the newer
+            // primary.
             return member.report().writable() || member.report().acceptedEpoch() > 0
                     ? GoalPlanner.fencedGoal(
                                     goal.term(), group, "other members know a decision that the masters' log lacks")

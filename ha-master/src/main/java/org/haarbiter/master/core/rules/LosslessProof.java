@@ -12,11 +12,11 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the members that hold every write which must not be lost, and says where that can't be proved. */
+/** Finds the members that have every acknowledged write, and explains when that cannot be proved. */
 final class LosslessProof {
     private LosslessProof() {}
 
-    /** Why it can't be proved that every acknowledged write is known; null where it is proved. */
+    /** The reason why it cannot be proved that every acknowledged write is accounted for; null if it is proved. */
     static @Nullable String proofGap(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         if (group.requiredAcks() < 1) {
@@ -64,8 +64,8 @@ final class LosslessProof {
     }
 
     /**
-     * True if nothing but the member's own report says that its restart was not a restore. That is harmless if it, or a sealed replica, has
-     * everything that the primary was last known to have.
+     * True if only the member's own report shows that its restart was not a restore. That is harmless if it, or a
+     * sealed replica, has everything that the primary was last known to have.
      */
     static boolean mayBeRestored(GroupSnapshot snapshot, ReceivedReport lastReport, List<ReceivedReport> sealed) {
         if (!lastReport.unverified()) {
@@ -101,8 +101,9 @@ final class LosslessProof {
     }
 
     /**
-     * True if a member that may have been restored must wait for the other replicas to be compared with. After {@link
-     * FullRestartRecovery#RESTART_WINDOW_NANOS} one other member is enough. This is for groups whose commits do not wait for replicas.
+     * True if a member that may have been restored must wait until it can be compared with the other replicas. After
+     * {@link FullRestartRecovery#RESTART_WINDOW_NANOS} one other member is enough. Applies to groups whose commits do
+     * not wait for replicas.
      */
     static boolean awaitsComparison(GroupSnapshot snapshot, ReceivedReport lastReport) {
         if (!mayBeRestored(snapshot, lastReport, List.of())) {
@@ -153,7 +154,8 @@ final class LosslessProof {
         for (ReceivedReport lastReport : all) {
             String name = lastReport.report().member();
             HighWaterMarks.Mark mark = lastReport.missedMark();
-            // Crash recovery may remove a primary's commits that waited in vain. The replicas' marks have the others.
+            // Crash recovery may remove a primary's unacknowledged commits. The replicas' marks cover the acknowledged
+            // ones.
             boolean relevant = name.equals(group.primary())
                     ? !group.commitsWait()
                     : group.member(name).status() == MembershipStatus.IN_SYNC;
@@ -165,8 +167,9 @@ final class LosslessProof {
     }
 
     /**
-     * The old primary, if it is back, fenced, and may be the candidate: it holds all that the sealed followers have. A restart may have
-     * cost it writes that it had acknowledged. Then enough followers must be sealed, since one of them acknowledged each write too.
+     * The old primary, if it is back, fenced, and has all transactions of the sealed replicas. A restart may have lost
+     * acknowledged writes. In that case enough replicas must be sealed, because one of them acknowledged each write
+     * too.
      */
     static @Nullable ReceivedReport eligibleOldPrimary(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
@@ -182,14 +185,15 @@ final class LosslessProof {
     }
 
     /**
-     * A member that was away but may become the primary, since the abandoned candidate has written nothing that the member lacks. The
-     * member that took writes last is preferred. Null if there is none. For the primary itself see {@link #eligibleOldPrimary}.
+     * An out-of-sync member that may be promoted because the abandoned candidate wrote nothing that it is missing. The
+     * last writable member is preferred. Null if there is none. For the primary itself see {@link #eligibleOldPrimary}.
      */
     static @Nullable ReceivedReport returnedMember(
             GroupSnapshot snapshot, List<ReceivedReport> sealed, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
         ReceivedReport lastCandidate = snapshot.reportOf(group.primary());
-        // Whatever a restart took from a MySQL or MariaDB server, its position shows whether it has all that is needed.
+        // Even after a restart, the position of a MySQL or MariaDB server shows whether it has all required
+        // transactions.
         boolean positionsConclusive = group.positionKind().gtidBased();
         List<ReceivedReport> complete = new ArrayList<>();
         for (Member member : group.members().values()) {
@@ -208,8 +212,8 @@ final class LosslessProof {
             }
             boolean lastWriter =
                     member.name().equals(group.history().writerHistory().lastWritable());
-            // The candidate may have opened unheard: what it wrote then is in its own history, or some follower has
-            // it.
+            // The candidate may have become writable without reporting it. Any such writes are in its own history or on
+            // a replica.
             boolean coversCandidate = lastCandidate != null
                     && lastCandidate.isFenced(group.epoch())
                     && trustsOwnHistory(snapshot, lastCandidate)
@@ -225,9 +229,9 @@ final class LosslessProof {
     }
 
     /**
-     * The member that holds all that any member has, and all known promised writes, once every member is back and cut off. If it can't
-     * be proved that every acknowledged write is known, an operator couldn't choose better. Null if there is no such member. A member
-     * whose rebuild an operator has ordered doesn't count: its data was given up with that order.
+     * Once every member is back and sealed, the member that has all their transactions and all known acknowledged
+     * writes; null if there is none. Without a lossless proof, an operator could not choose better. A member with a
+     * pending rebuild is ignored, because ordering the rebuild discarded its data.
      */
     static @Nullable ReceivedReport mostAdvancedOfAll(GroupSnapshot snapshot, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
@@ -259,8 +263,8 @@ final class LosslessProof {
     }
 
     /**
-     * The replicas, and other members without errant transactions, that hold every write that can have been acknowledged, for histories that have parted. An old primary may hold
-     * unacknowledged commits, beside what its successor wrote.
+     * For diverged histories: the replicas, and other members without errant transactions, that have every write that
+     * may have been acknowledged. An old primary may have unacknowledged commits in addition to its successor's writes.
      */
     private static List<ReceivedReport> withAllAcknowledgedWrites(GroupSnapshot snapshot, List<ReceivedReport> all) {
         Group group = snapshot.adopted();
@@ -272,13 +276,16 @@ final class LosslessProof {
                 .toList();
     }
 
-    /** True if unreachable followers may hold data that a restart took from a reachable follower, which would then overwrite them. */
+    /**
+     * True if unreachable replicas may have data that a reachable one lost in a restart. Promoting that one would
+     * overwrite them.
+     */
     static boolean unsealedMayBeAhead(Group group, List<ReceivedReport> sealed) {
         return group.positionKind().resyncsAutomatically()
                 && sealed.size() < group.replicas().size();
     }
 
-    /** The sealed members that hold all that the others hold. */
+    /** The sealed members that have all transactions of the others. */
     static List<ReceivedReport> mostAdvanced(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         if (!snapshot.adopted().positionKind().resyncsAutomatically()) {
             return covering(snapshot, sealed, sealed);
@@ -302,8 +309,8 @@ final class LosslessProof {
     }
 
     /**
-     * The sealed members that share the present history. A Redis server that was restarted, or was away while two histories began,
-     * doesn't know that it is part of the present history. It can't be compared with the servers that do.
+     * The sealed members that share the current history. A Redis server that was restarted, or missed two history
+     * changes, does not know that it belongs to the current history, and cannot be compared with the servers that do.
      */
     static List<ReceivedReport> onCurrentHistory(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
@@ -320,7 +327,7 @@ final class LosslessProof {
         return position.minus(other).transactions() < position.transactions();
     }
 
-    /** True if the position holds every write of the other members that can have been promised to clients. */
+    /** True if the position covers every write of the other members that may have been acknowledged to clients. */
     static boolean coversAll(GroupSnapshot snapshot, Position position, List<ReceivedReport> others) {
         return others.stream()
                 .allMatch(other -> position.covers(snapshot.adopted().committedPart(other.received())));

@@ -20,7 +20,7 @@ import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.jspecify.annotations.Nullable;
 
-/** The rules that decide which members count as followers. */
+/** The rules that decide which members count as replicas. */
 final class MembershipRules {
 
     static Verdict checkOutOfSync(GroupSnapshot snapshot) {
@@ -29,19 +29,19 @@ final class MembershipRules {
         String unprovenMember = null;
         for (Member replica : group.replicas()) {
             ReceivedReport deadReport = snapshot.reportOf(replica.name());
-            // Said after it had heard of this leader: an earlier one may have let its next process follow already.
+            // The report must be from this term: an earlier leader may already have let a newer process replicate.
             if (deadReport == null
                     || !snapshot.isInState(ServerState.DEAD, replica.name())
                     || !snapshot.reportedInCurrentTerm(deadReport)
                     || LosslessProof.mayBeClone(snapshot, deadReport)) {
                 continue;
             }
-            // Others that have ended hold nothing more than those that are left.
+            // Other dead replicas have nothing that the remaining ones are missing.
             List<Member> others = group.replicas().stream()
                     .filter(m -> !snapshot.isInState(ServerState.DEAD, m.name()))
                     .toList();
-            // Compared with a look at the primary after the death, when the dead one's connection was gone and
-            // its last acknowledgements had come: what it acknowledged is part of that.
+            // Compare with a probe of the primary after the exit. By then the dead replica's connection was closed and
+            // its last acks had arrived, so that position includes everything it acknowledged.
             boolean covered = primary != null
                     && snapshot.probedAfter(deadReport.since().stateNanos(), primary)
                     && (group.durability() != Durability.LOSSLESS
@@ -90,9 +90,9 @@ final class MembershipRules {
     }
 
     /**
-     * Marks a follower as away if it doesn't receive, and lacks what the primary purged before the follower was probed. Such a follower
-     * can't attach any more, so its position and its acknowledgements are final. It must be rebuilt, and a member that counts as a
-     * follower is never rebuilt.
+     * Marks a replica as out of sync if it is not receiving and is missing transactions that the primary purged before
+     * the replica was probed. It can no longer attach, so its position and its acks are final. It must be rebuilt, and
+     * an in-sync member is never rebuilt.
      */
     private static @Nullable Fire checkMissingPurged(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -114,7 +114,7 @@ final class MembershipRules {
                     || !primary.received().covers(lastReport.received())) {
                 continue;
             }
-            // Where nobody else follows, the primary alone has everything with and without it.
+            // If it is the only replica, only the primary has all transactions either way.
             boolean onlyReplica =
                     group.replicas().size() == 1 && primary.report().syncReplicas() <= 0;
             if (onlyReplica || othersCover(snapshot, name, lastReport)) {
@@ -127,7 +127,10 @@ final class MembershipRules {
         return null;
     }
 
-    /** True if all other live followers hold what this follower can have acknowledged, and the primary no longer counts it. */
+    /**
+     * True if all other live replicas have everything that this one may have acknowledged, and the primary no longer
+     * counts it.
+     */
     private static boolean othersCover(GroupSnapshot snapshot, String name, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
@@ -137,7 +140,7 @@ final class MembershipRules {
         HighWaterMarks.Mark mark = lastReport.missedMark();
         return primary != null
                 && !LosslessProof.mayBeClone(snapshot, lastReport)
-                // Or a proof would miss it: it isn't gone before the primary says so.
+                // It is not gone until the primary reports that; otherwise the lossless proof would miss its acks.
                 && (group.durability() != Durability.LOSSLESS
                         || primary.report().syncReplicas() <= others.size())
                 && !others.isEmpty()
@@ -154,7 +157,10 @@ final class MembershipRules {
                 });
     }
 
-    /** Marks a follower as away if it is out of service, alive and cut off. Its position is final, and includes all that it acknowledged. */
+    /**
+     * Marks a replica as out of sync if it is out of service, running and sealed. Its position is final and includes
+     * all it acknowledged.
+     */
     private static @Nullable Fire checkOutOfService(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         for (Member replica : group.replicas()) {
@@ -163,7 +169,7 @@ final class MembershipRules {
             if (lastReport == null
                     || !group.isOutOfService(name)
                     || !snapshot.isInState(ServerState.RUNNING, name)
-                    // It has obeyed since the order was given: before it may have been sealed for another reason.
+                    // The probe must be later than the override: an earlier seal may have had another cause.
                     || !snapshot.probedAfter(
                             Math.max(
                                     snapshot.timestamps().overridesSinceNanos(),
@@ -192,7 +198,7 @@ final class MembershipRules {
                 || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
             return new Skip(group.primary() + " isn't known to be open");
         }
-        // Opening may have taken from it what it had received and couldn't apply.
+        // Promotion may have discarded transactions that it had received but could not apply.
         if (!primary.applied().covers(primary.received())
                 && !snapshot.probedAfter(primary.since().writableNanos(), primary)) {
             return new Skip("it isn't known yet what " + group.primary() + " holds since it opened");
@@ -244,13 +250,13 @@ final class MembershipRules {
                 waitReason = report.member() + " is to be rebuilt";
                 continue;
             }
-            // Nothing was asked of it: what it follows is the primary, or nobody.
+            // A new member has had no goal, and replicates from the primary or has no source.
             boolean newMember = loggedMember == null
                     && !group.history().membership().removed().contains(report.member())
                     && (report.source() == null
                             || group.primaryMember().address().equals(report.source()));
-            // Of everybody else the position is final only once it is sealed in this epoch: what an old source
-            // still has may come yet, and so may commits of an old primary that wait for acknowledgements.
+            // Any other member's position is final only once it is sealed at this epoch. Transactions from an old
+            // source may still arrive, and an old primary's commits may still be waiting for acks.
             if (!newMember && (report.fencedEpoch() != group.epoch() || report.sealedEpoch() != group.epoch())) {
                 waitReason = report.member() + " isn't fenced and sealed yet, so what it holds isn't final";
                 continue;
@@ -280,7 +286,7 @@ final class MembershipRules {
         return new Skip(waitReason.isEmpty() ? "nobody waits to join" : waitReason);
     }
 
-    /** True if the member's agent was told to rebuild the member before it last reported the state of its data. */
+    /** True if the member's agent received the rebuild goal before it last reported the state of its data. */
     private static boolean hasReceivedRebuildGoal(
             GroupSnapshot snapshot, Member member, ReceivedReport lastReport, ReceivedReport primary) {
         long goalSentNanos = Math.max(
@@ -294,7 +300,7 @@ final class MembershipRules {
                 && snapshot.probedAfter(goalSentNanos, lastReport);
     }
 
-    /** The reason why a member that keeps coming and going has to wait; null if it needn't. */
+    /** The reason why a flapping member must wait before it rejoins; null if it need not. */
     private static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
         Long rejoinNanos = snapshot.timestamps().nextRejoinNanos().get(name);
         return rejoinNanos == null || rejoinNanos - snapshot.nowNanos() <= 0
@@ -304,7 +310,7 @@ final class MembershipRules {
                         + " s (its agent's log says why it went)";
     }
 
-    /** Updates whether a follower may be promoted, if an operator has changed the setting since the log recorded it on joining. */
+    /** Updates a replica's electable flag if an operator has changed the setting since it was logged. */
     private static @Nullable Fire checkElectableChanged(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         for (Member replica : group.replicas()) {
@@ -338,8 +344,8 @@ final class MembershipRules {
     }
 
     /**
-     * True if the member's transactions beyond the primary were written on the member while it followed. It had them before it went
-     * away, and was a replica with them.
+     * True if the member's extra transactions were written locally while it was a replica. It had them before it went
+     * out of sync, and replicated normally with them.
      */
     private static boolean hasOnlyLocalWrites(Group group, ReceivedReport lastReport, ReceivedReport primary) {
         String name = lastReport.report().member();

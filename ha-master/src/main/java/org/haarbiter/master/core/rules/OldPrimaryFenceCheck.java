@@ -7,11 +7,11 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
-/** Whether the old primary of a switch can still take writes. Stateless. */
+/** Checks whether the old primary of a switch can still accept writes. Stateless. */
 final class OldPrimaryFenceCheck {
     private OldPrimaryFenceCheck() {}
 
-    /** Why the old primary may be taking writes, where {@link #fenceProof} isn't sure. */
+    /** The reason why the old primary may be writable, for use when {@link #fenceProof} returns null. */
     static String whyMayBeWritable(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
         String unleasedWriter = snapshot.neverLeasedReason();
@@ -37,7 +37,7 @@ final class OldPrimaryFenceCheck {
                 + " must say that it does so no more";
     }
 
-    /** Why the old primary can't be taking writes; null where that isn't sure. */
+    /** The evidence that the old primary is not writable; null if that is not certain. */
     static @Nullable String fenceProof(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         String primary = group.primary();
@@ -52,7 +52,10 @@ final class OldPrimaryFenceCheck {
         return snapshot.fencedByLeaseExpiry() ? "the permission of " + primary + " has run out" : null;
     }
 
-    /** The member's report, if it takes no writes, has no input and isn't half a copy, whatever else it holds. Null if that isn't sure. */
+    /**
+     * The member's report if it is not writable, not receiving and not being rebuilt, regardless of its position;
+     * otherwise null.
+     */
     static @Nullable ReceivedReport sealedReport(GroupSnapshot snapshot, @Nullable String member) {
         long epoch = snapshot.adopted().epoch();
         ReceivedReport lastReport = member == null ? null : snapshot.reportOf(member);

@@ -13,7 +13,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Trigger;
 
-/** The rules for operators' pauses and downtimes, and for their ends. Stateless. */
+/** The rules for pauses and downtimes, and for their expiry. Stateless. */
 final class PauseRules {
     private PauseRules() {}
 

@@ -9,7 +9,7 @@ import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.PolicyEntries.PeersChanged;
 
-/** The rule that decides which peers must extend the lease of a primary that hears no master. Stateless. */
+/** The rule that decides which peers must renew the lease of a primary that cannot reach a master. Stateless. */
 final class PeerLeaseRule {
     private PeerLeaseRule() {}
 
@@ -21,15 +21,15 @@ final class PeerLeaseRule {
             return new Skip(group.primary() + " isn't known to be open");
         }
         TreeSet<String> desiredPeers = new TreeSet<>(group.desiredPeers());
-        // Nobody goes on by a list before the log knows of one, and each list that is given from then on has all of
-        // these.
+        // The first list can be logged immediately: no primary uses a list before the log has one, and every later goal
+        // includes these peers.
         boolean firstList = group.peers().isEmpty()
                 && snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.PEER_LEASE
                 && desiredPeers.stream().allMatch(snapshot::acceptsPeerRequests);
         if (!firstList && snapshot.replicasAttaching()) {
             return new Skip("replicas attach to " + group.primary() + " first");
         }
-        // Later one that the primary's agent doesn't have in its list yet would permit nothing and refuse nothing.
+        // After that, a peer that is not yet in the list of the primary's agent could neither grant nor deny a lease.
         desiredPeers.removeIf(peer -> !firstList
                 && !group.peers().contains(peer)
                 && !primary.report().peerLeaseStatus().peerNames().contains(peer));

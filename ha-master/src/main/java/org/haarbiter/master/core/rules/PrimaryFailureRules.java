@@ -8,7 +8,7 @@ import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Trigger;
 
-/** The rules that decide whether a primary is lost although its agent is heard. Stateless. */
+/** The rules that detect a failed primary whose agent is reachable. Stateless. */
 final class PrimaryFailureRules {
     private PrimaryFailureRules() {}
 
@@ -56,8 +56,9 @@ final class PrimaryFailureRules {
     }
 
     /**
-     * True if the writable primary went back in time without a restart, as in a virtual machine that is reverted with its memory. The probe
-     * must be later than the mark, or a late heartbeat would do. A member that a stream feeds gets the missing writes again.
+     * True if the writable primary went back in time without a restart, as when a virtual machine is reverted with its
+     * memory. The probe must be later than the mark, or a delayed heartbeat would trigger this. A stream consumer gets
+     * the missing writes again.
      */
     private static boolean wasRolledBack(GroupSnapshot snapshot, ReceivedReport primary) {
         HighWaterMarks.Mark mark = primary.missedMark();

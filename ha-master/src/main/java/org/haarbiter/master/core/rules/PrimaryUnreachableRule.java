@@ -11,7 +11,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Trigger;
 
-/** The rule for a primary of which nothing is heard. */
+/** The rule for a primary whose heartbeats have stopped. */
 final class PrimaryUnreachableRule {
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -31,7 +31,7 @@ final class PrimaryUnreachableRule {
                     + grantingPeer + " among them: the masters and " + primary + " don't reach each other");
         }
         if (snapshot.agents().activeClusters().contains(primary)) {
-            // Whoever speaks for it would fence it; the others don't.
+            // Only the agent of the elected node would fence the cluster.
             return new Block(
                     cause + "; but agents of other nodes say that the cluster is at work, so only the agent beside"
                             + " its elected node is gone or cut off, and the cluster may be taking writes (start that agent, or"
@@ -42,12 +42,12 @@ final class PrimaryUnreachableRule {
         }
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reports().get(replica.name());
-            // What comes by a stream doesn't come from the primary.
+            // A stream consumer does not receive from the primary.
             if (lastReport == null || group.positionKind().streamed()) {
                 continue;
             }
             MemberReport report = lastReport.report();
-            // One that goes ahead in a planned switch hears the candidate.
+            // The repointed replica of a switchover receives from the candidate.
             boolean seesPrimary = report.receiving()
                     && group.primaryMember().address().equals(report.source())
                     && report.sourceLastSeenMillis() >= 0
@@ -61,8 +61,8 @@ final class PrimaryUnreachableRule {
                         + (unattached == null ? "its agent is gone or cut off and " : "")
                         + "the server may be taking writes");
             }
-            // A cut-off agent fences its server when the lease ends, and then no new write arrives. Where writes
-            // still arrive after that, the agent is dead and the server is well.
+            // A partitioned agent fences its server when the lease expires, which stops new writes. If writes still
+            // arrive after that, the agent is dead and the server is healthy.
             long idleNanos =
                     snapshot.nowNanos() - Math.max(lastReport.since().receivedNanos(), snapshot.leaseEndNanos(primary));
             if (idleNanos < snapshot.heartbeatTimeoutNanos(primary)) {

@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries.SwitchCompleted;
 import org.haarbiter.master.core.state.Trigger;
 
-/** The rules for a candidate that was chosen. Stateless. */
+/** The rules for the promotion of a selected candidate. Stateless. */
 final class PromotionRules {
     private PromotionRules() {}
 

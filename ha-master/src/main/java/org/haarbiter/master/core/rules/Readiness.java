@@ -15,15 +15,15 @@ import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a group could bear the loss of its primary now. This is the only answer to that question: rules, {@code why},
- * {@code status}, metrics and the Sentinel port show it.
+ * Whether a group could survive the loss of its primary now. The rules, {@code why}, {@code status}, metrics and the
+ * Sentinel listener all use this one result.
  *
- * @param candidates the names of the replicas that could take over automatically
- * @param spareReplicas how many replicas may be lost before a failover isn't possible any more; negative if too few are left
- * @param blockers every reason why no failover could succeed, without a subject; empty if a failover could. A pause and the {@link
- *     #cooldown} are not among them, since they do not stop a manual failover
- * @param remedy what an operator can do about the first obstacle once the primary is lost. Unlike the obstacle's own remedy it may
- *     accept data loss
+ * @param candidates the names of the replicas that could be promoted automatically
+ * @param spareReplicas how many replicas may be lost before failover becomes impossible; negative if too few are left
+ * @param blockers every reason why a failover could not succeed, without a subject; empty if it could. Excludes a pause
+ *     and the {@link #cooldown}, because they do not stop a manual failover
+ * @param remedy what an operator can do about the first blocker once the primary has failed. Unlike the blocker's own
+ *     remedy, it may accept data loss
  */
 public record Readiness(List<String> candidates, int spareReplicas, List<Problem> blockers, Remedy remedy) {
 
@@ -33,7 +33,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         blockers = List.copyOf(blockers);
     }
 
-    /** The first obstacle with its {@link #remedy}, as text; null if a failover could succeed. */
+    /** The first blocker with its {@link #remedy}, as text; null if a failover could succeed. */
     public @Nullable String firstBlocker() {
         return blockers.isEmpty() ? null : remedy.appendTo(blockers.get(0).message());
     }
@@ -53,7 +53,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
                                 + (failovers == 1 ? "a failover." : failovers + " consecutive failovers."));
     }
 
-    /** Judges an adopted group. Same view, same answer. */
+    /** Evaluates an adopted group. A pure function of the snapshot. */
     public static Readiness of(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         boolean isolated = IsolatedPrimaryRule.isIsolated(snapshot);
@@ -74,8 +74,8 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
     }
 
     /**
-     * The reason why no failover to this member could end well, apart from reasons against its automatic promotion; null if a failover
-     * could.
+     * The reason why a failover to this member could not succeed, ignoring its eligibility for automatic promotion;
+     * null if it could.
      */
     public static @Nullable String blockerFor(GroupSnapshot snapshot, String target) {
         Group group = snapshot.adopted();
@@ -92,8 +92,9 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
     }
 
     /**
-     * The number of reachable replicas. A proof counts only replicas that still hold all that they have acknowledged. Once the primary
-     * is lost a switch begins all the same, since a returning replica may complete the proof.
+     * The number of reachable replicas. The lossless proof counts only replicas that still have everything they
+     * acknowledged. Once the primary has failed, a failover starts anyway, because a returning replica may complete the
+     * proof.
      */
     private static int reachableReplicas(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -107,7 +108,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
     }
 
     /**
-     * Collects the obstacles.
+     * Collects the blockers.
      *
      * @param noCandidateReason why no replica is eligible; null if one is
      */

@@ -30,7 +30,7 @@ public record Remedy(String text, String command) {
     }
 
     /**
-     * The advice to run one command.
+     * A remedy that runs one command.
      *
      * @param purpose the start of the sentence, such as {@code To end the pause}
      * @param command the arguments of {@code hactl}, without {@code --reason}
@@ -44,19 +44,19 @@ public record Remedy(String text, String command) {
         return new Problem(code, severity, "", message, text, command);
     }
 
-    /** This advice, preceded by another sentence. */
+    /** This remedy, preceded by another sentence. */
     public Remedy precededBy(String message) {
         return new Remedy(appendTo(message), command);
     }
 
-    /** The text, followed by the remedy. */
+    /** The message, followed by the remedy. */
     String appendTo(String message) {
         return text.isEmpty() ? message : Problem.withPeriod(message) + " " + text;
     }
 
     /**
-     * Advice for an operator when no proof can be had: bring back the server that took writes last, which loses nothing, or accept a
-     * loss. {@link #NONE} if neither can be done.
+     * The remedy when no lossless proof is possible: bring back the last writable server, which loses nothing, or
+     * accept data loss. {@link #NONE} if neither is possible.
      */
     static Remedy manualRecovery(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -79,13 +79,13 @@ public record Remedy(String text, String command) {
         return mayReturn ? promote.precededBy("Bring " + lastWriter + " back.") : promote;
     }
 
-    /** The advice for a member whose agent reports a new address. */
+    /** The remedy for a member whose agent reports a new address. */
     public static Remedy confirmAddress(GroupSnapshot snapshot, String member) {
         return run("If " + member + " has really moved", "member confirm-address " + snapshot.confirmScope(member));
     }
 
     /**
-     * The command with which an operator names the primary of a group that isn't adopted; {@link #NONE} while no member answers.
+     * The command that names the primary of an unadopted group; {@link #NONE} while no member is running.
      *
      * @param purpose as in {@link #run}
      */
@@ -94,7 +94,7 @@ public record Remedy(String text, String command) {
         return member == null ? NONE : run(purpose, "promote " + snapshot.name() + " " + member + options);
     }
 
-    /** The member that holds the most, among the members that answer and whose data is whole. */
+    /** The most advanced of the running members with complete data. */
     private static @Nullable String mostAdvanced(GroupSnapshot snapshot, @Nullable String excluded) {
         Group group = snapshot.group();
         List<ReceivedReport> candidates = new ArrayList<>();
@@ -108,7 +108,7 @@ public record Remedy(String text, String command) {
                 candidates.add(lastReport);
             }
         }
-        // Positions of a server that was restarted can't be compared with those of the others there.
+        // With these engines, a restarted server's position is not comparable with the others'.
         boolean incomparable = group != null && group.positionKind().resyncsAutomatically() && !candidates.isEmpty();
         ReceivedReport newest = null;
         for (ReceivedReport lastReport :

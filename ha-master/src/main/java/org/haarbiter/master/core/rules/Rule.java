@@ -5,10 +5,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.Verdict.Skip;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The leader's rules for a group, as an ordered table. The first rule that acts or holds ends the search. Each sentence says what
- * its rule does.
- */
+/** The leader's rules for a group, as an ordered table. Evaluation stops at the first rule that fires or blocks. */
 public enum Rule {
     ADOPT(
             "A group is adopted once every expected member is heard of, one follows nobody, all others follow it, and nothing speaks against it.",
@@ -105,7 +102,7 @@ public enum Rule {
 
     private final String description;
 
-    /** A static function without state of its own. */
+    /** A stateless static function. */
     @SuppressWarnings("ImmutableEnumChecker")
     private final Function<GroupSnapshot, Verdict> check;
 
@@ -119,12 +116,12 @@ public enum Rule {
         return description;
     }
 
-    /** The rule's verdict on this view. Every rule but {@link #ADOPT} needs an adopted group. Same view, same verdict. */
+    /** The rule's verdict, a pure function of the snapshot. Every rule but {@link #ADOPT} needs an adopted group. */
     public Verdict check(GroupSnapshot snapshot) {
         return check.apply(snapshot);
     }
 
-    /** The first verdict that acts or holds; null where every rule passes. */
+    /** The first verdict that fires or blocks; null if every rule is skipped. */
     public static @Nullable Verdict decide(GroupSnapshot snapshot) {
         for (Rule rule : values()) {
             Verdict verdict = rule.check(snapshot);
@@ -138,7 +135,7 @@ public enum Rule {
         return null;
     }
 
-    /** The name that stands in the switch log. */
+    /** The actor name in the audit log. */
     String actor() {
         return "rule " + name();
     }

@@ -15,7 +15,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.PolicyEntries.Degraded;
 import org.haarbiter.master.core.state.PolicyEntries.RequiredAcksChanged;
 
-/** The rules for commits that wait for acknowledgements that no replica gives. */
+/** The rules that adjust the required acks, including when sync replicas are lost. */
 final class SemiSyncRules {
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
@@ -40,13 +40,13 @@ final class SemiSyncRules {
                 ? report.syncReplicas() + " replicas acknowledge, " + required + " must, for "
                         + shortfallNanos / 1_000_000 + " ms"
                 : "a commit has waited " + report.waitingMillis() + " ms for an acknowledgement";
-        // Counted from when it was heard that they wait for so many: what went before was another number's fault.
+        // Count from when the current required acks were first reported; earlier waits were caused by another value.
         if (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
                 || Math.max(shortfallNanos, waitedNanos) < timeoutNanos) {
             return new Skip(evidence + "; something is done about it after "
                     + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms");
         }
-        // One that is attached and doesn't answer is worth as little as one that is gone.
+        // An attached replica that sends no acks is no better than a missing one.
         int remaining = Math.max(0, Math.min(report.syncReplicas(), required - 1));
         if (remaining > 0) {
             return changeAcks(
@@ -113,7 +113,7 @@ final class SemiSyncRules {
             return new Skip(group.positionKind().describeAcks(group.requiredAcks()));
         }
         int targetAcks = Math.min(primary.report().requiredAcks(), group.desiredAcks());
-        // Whoever was told to let them wait for fewer may yet do so, until a look follows another answer.
+        // An agent that was told to lower the acks may still do so, until it probes after a later response.
         if (!snapshot.probedAfter(
                 Math.max(
                         snapshot.timestamps().acksLoweredNanos() + 1,
@@ -121,12 +121,12 @@ final class SemiSyncRules {
                 primary)) {
             return new Skip("it isn't known yet that " + group.primary() + " has obeyed the newest answer");
         }
-        // A heartbeat that was under way for long tells of a time since when somebody may have changed it again.
+        // The report of a long-delayed heartbeat is stale: the setting may have been changed again since.
         if (snapshot.nowNanos() - primary.probedNanos()
                 > Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis())) {
             return new Skip("what is known of " + group.primary() + " is too old");
         }
-        // What was committed before may have waited for fewer: as many followers must hold that, too.
+        // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.
         long caughtUp = !snapshot.probedAfter(primary.since().requiredAcksNanos(), primary)
                 ? 0
                 : snapshot.reachableReplicas().stream()

@@ -15,21 +15,21 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.ServingMembers;
 
-/** Finds the members of a group that clients may be sent to now, as far as this leader has heard. */
+/** Selects the members of a group that may serve clients now, based on this leader's reports. */
 public final class ServingSelector {
-    /** After one member has come back, the next member of its group comes back this many silences later. Names that flap help nobody. */
+    /** Heartbeat timeouts between two members of a group returning to service. Prevents flapping DNS records. */
     public static final int REJOIN_DELAY_TIMEOUTS = 4;
 
     /**
      * The members that may serve clients now.
      *
-     * @param mayRejoin whether the group has rested since a member came back
+     * @param mayRejoin whether the delay since the last member returned to service has elapsed
      * @param mayMove whether the addresses of a member's nodes may change
      */
     public static ServingMembers select(GroupSnapshot snapshot, boolean mayRejoin, Predicate<String> mayMove) {
         Group group = snapshot.adopted();
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining) {
-            // Nobody follows anybody now: that tells nothing of where readers should go.
+            // Replication is interrupted during a switch, which is no reason to move readers.
             return group.dns().serving();
         }
         TreeSet<String> healthy = new TreeSet<>();
@@ -52,15 +52,15 @@ public final class ServingSelector {
         ReceivedReport lastReport = snapshot.reportOf(member);
         if (snapshot.isUnreachable(member) || lastReport == null || !snapshot.isFresh(member)) {
             return wasHealthy
-                    && !snapshot.isUnreachable(member); // a leader that is new hasn't listened for long enough to know
+                    && !snapshot.isUnreachable(member); // a new leader has not listened long enough to know
         }
         Group group = snapshot.adopted();
-        // Right after a choice the replicas are on their way to the new primary.
+        // Right after candidate selection, the replicas are still being repointed.
         boolean repointing = group.phase() instanceof Phase.Promoting
                 || group.phase() instanceof Phase.Preparing
                 || snapshot.replicasAttaching();
         if (lastReport.report().state() != ServerState.RUNNING) {
-            // No reader is sent to a primary that is being replaced: the entries of the switch go first.
+            // A primary that is being replaced serves no readers, so let the switch's entries go first.
             return wasHealthy && !isReplica(group, member) && (repointing || snapshot.stateJustChanged(lastReport));
         }
         if (member.equals(group.primary())) {
@@ -74,8 +74,8 @@ public final class ServingSelector {
         boolean replicates =
                 lastReport.report().receiving() && lastReport.report().applying();
         long caughtUpNanos = caughtUpNanos(snapshot, lastReport);
-        // Whoever comes back holds first what the primary had when it began to follow: until then it may turn out that
-        // it can't.
+        // A returning member must first reach the position that the primary had when it attached. Until then its
+        // replication may still fail.
         if (!wasHealthy
                 && !repointing
                 && (caughtUpNanos < lastReport.since().sourceNanos()
@@ -83,10 +83,10 @@ public final class ServingSelector {
                                 snapshot, caughtUpNanos, snapshot.timeouts().readMaxLagMillis()))) {
             return false;
         }
-        // A replica whose replication is set up anew, as each one's is at the adoption, lacks nothing by that.
+        // A replica whose replication is being reconfigured, as every replica's is on adoption, is still up to date.
         replicates |= wasHealthy
                 && isWithin(snapshot, caughtUpNanos, snapshot.timeouts().heartbeatTimeoutMillis());
-        // One that has fallen behind must have caught up by half, or it would come and go.
+        // Hysteresis: a replica that fell behind returns only at half the maximum lag, or it would flap.
         int maxLagMillis = wasHealthy
                 ? snapshot.timeouts().readMaxLagMillis()
                 : snapshot.timeouts().readMaxLagMillis() / 2;
@@ -94,8 +94,9 @@ public final class ServingSelector {
     }
 
     /**
-     * The latest moment for which the member holds all that the primary had; {@link Long#MIN_VALUE} if there is none. A member that
-     * comes back with little or no data seems to have no lag while it fetches the rest.
+     * The latest time at which the member had applied everything on the primary; {@link Long#MIN_VALUE} if there is
+     * none. The reported lag is not enough: a member that returns with little or no data shows no lag while it fetches
+     * the rest.
      */
     private static long caughtUpNanos(GroupSnapshot snapshot, ReceivedReport lastReport) {
         if (snapshot.agents().history().newest() == null

@@ -15,15 +15,18 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
-/** Handles a candidate that is there but doesn't open: it can't apply, its delay isn't over, or its agent lacks a privilege. */
+/**
+ * Handles a running candidate that does not become writable: it cannot apply, its replication delay has not elapsed, or
+ * its agent is missing a privilege.
+ */
 final class StalledPromotion {
     /**
-     * How long a candidate may stall. A large transaction may take longer; a member that has already applied it is the better candidate
-     * then.
+     * How long a candidate may stall. A large transaction may take longer; a member that has already applied it is then
+     * the better candidate.
      */
     private static final long GRACE_NANOS = Timeouts.nanos(5_000);
 
-    /** How long a candidate may stall if its agent has named the obstacle. */
+    /** How long a candidate may stall if its agent reports a promotion blocker. */
     private static final long BLOCKED_GRACE_NANOS = Timeouts.nanos(1_000);
 
     static Verdict check(GroupSnapshot snapshot) {
@@ -52,7 +55,10 @@ final class StalledPromotion {
                         null);
     }
 
-    /** True if the member is the previous candidate and is still stuck. If it were chosen again, it would be given up again, without end. */
+    /**
+     * True if the member is the previous candidate and is still stalled. Selecting it again would cause an endless
+     * loop.
+     */
     static boolean isStillStalled(GroupSnapshot snapshot, ReceivedReport lastReport, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
         return sealing.trigger() == Trigger.CANDIDATE_LOST
@@ -61,7 +67,7 @@ final class StalledPromotion {
                 && readyAlternative(snapshot, lastReport) != null;
     }
 
-    /** Another member that has applied all that a primary must have; null for nobody. */
+    /** Another member that has applied everything that a primary needs; null if there is none. */
     private static @Nullable String readyAlternative(GroupSnapshot snapshot, ReceivedReport candidate) {
         Group group = snapshot.adopted();
         Position floor = group.floorPosition();

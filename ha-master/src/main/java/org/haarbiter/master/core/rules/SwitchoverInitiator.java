@@ -18,12 +18,12 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
 
-/** Decides when the primary may hand over to a replica without a loss, and begins that switch. */
+/** Validates and starts switchovers. */
 public final class SwitchoverInitiator {
     /**
-     * Judges a planned switch that somebody wants.
+     * Validates a requested switchover.
      *
-     * @param targetName the member that takes over; null for the best
+     * @param targetName the member to promote; null for the best candidate
      */
     public static CommandOutcome validate(
             GroupSnapshot snapshot, @Nullable String targetName, String actor, String reason) {
@@ -65,7 +65,7 @@ public final class SwitchoverInitiator {
         return prepare(snapshot, target, actor, reason);
     }
 
-    /** Prepares a planned switch. A replica that the primary can spare goes over to the candidate first. */
+    /** Prepares a switchover. A replica that the primary can spare is repointed to the candidate first. */
     public static CommandOutcome prepare(
             GroupSnapshot snapshot, ReceivedReport candidate, String actor, String reason) {
         Group group = snapshot.adopted();
@@ -96,7 +96,7 @@ public final class SwitchoverInitiator {
                 "planned switch of group '" + group.name() + "' from " + group.primary() + " to " + name + " begins");
     }
 
-    /** The other replicas, if there are any and all of them run older releases than the candidate; null otherwise. */
+    /** The other replicas, if there are any and all run older versions than the candidate; otherwise null. */
     private static @Nullable String olderReplicas(GroupSnapshot snapshot, ReceivedReport candidate) {
         ServerVersion version = ServerVersion.of(candidate.report().version());
         List<String> others = new ArrayList<>();
@@ -113,7 +113,7 @@ public final class SwitchoverInitiator {
         return others.isEmpty() ? null : String.join(", ", others);
     }
 
-    /** The first entry of a planned switch to a member that replicates. */
+    /** The first entry of a switchover to a replicating member. */
     static SwitchEntries.PreparationStarted preparation(
             GroupSnapshot snapshot, String candidate, String actor, String reason) {
         Group group = snapshot.adopted();
@@ -158,7 +158,7 @@ public final class SwitchoverInitiator {
         return member + " is out of service (hactl unfence " + group.name() + " " + member + " --reason ... ends it)";
     }
 
-    /** The reasons against the reachable replicas, as the end of a sentence; empty if there are none. */
+    /** The promotion blockers of the reachable replicas, as a message suffix; empty if there are none. */
     public static String describeIneligible(GroupSnapshot snapshot) {
         List<String> reasons = new ArrayList<>();
         for (Member replica : snapshot.reachableReplicas()) {

@@ -105,7 +105,7 @@ final class UnmanagedAcksRule {
                 : null;
     }
 
-    /** The obstacle to a lossless failover, without a subject; null if there is none. */
+    /** The problem that prevents a lossless failover, without a subject; null if there is none. */
     static @Nullable Problem problem(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
@@ -158,7 +158,7 @@ final class UnmanagedAcksRule {
     private static boolean isReplica(GroupSnapshot snapshot, String serverId) {
         for (Member replica : snapshot.adopted().replicas()) {
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
-            // A server that was provisioned again has another identity than the log has.
+            // A reprovisioned server's identity differs from the one in the log.
             if (replica.serverId().equals(serverId)
                     || (lastReport != null && lastReport.report().serverId().equals(serverId))) {
                 return !serverId.isEmpty();

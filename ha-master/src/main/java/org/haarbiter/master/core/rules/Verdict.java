@@ -5,19 +5,20 @@ import org.haarbiter.master.core.state.LogEntry;
 /** A rule's verdict on a group. */
 public sealed interface Verdict {
 
-    /** The sentence an operator reads. */
+    /** The message for operators. */
     String message();
 
-    /** Propose this entry; no later rule is asked. */
+    /** Propose this entry; later rules are not evaluated. */
     record Fire(LogEntry entry, String message) implements Verdict {}
 
     /**
-     * The rule applies and holds all later rules back.
+     * The rule applies and blocks all later rules.
      *
      * @param reason why the rule blocks
      * @param remedy what an operator can do about it
-     * @param queued whether the rule would act if fewer other groups were switching
-     * @param untilNanos when the rule is to be asked again, even if nothing is heard until then; {@link Long#MAX_VALUE} for no such time
+     * @param queued whether the rule would fire if fewer other groups were switching
+     * @param untilNanos when the rule must be evaluated again even without a heartbeat; {@link Long#MAX_VALUE} if not
+     *     scheduled
      */
     record Block(String reason, Remedy remedy, boolean queued, long untilNanos) implements Verdict {
         Block(String reason) {
@@ -38,6 +39,6 @@ public sealed interface Verdict {
         }
     }
 
-    /** The rule doesn't apply; the next one is asked. */
+    /** The rule does not apply; the next one is evaluated. */
     record Skip(String message) implements Verdict {}
 }

@@ -6,16 +6,16 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.text.TextSanitizer;
 
 /**
- * One line of the switch log: a committed entry, rendered.
+ * One audit log record, rendered from a committed entry.
  *
  * @param index the entry's index in the Raft log
- * @param timestampMillis the leader's wall clock when it proposed the entry; a label for people
+ * @param timestampMillis the leader's wall clock when it proposed the entry; for display only
  * @param group the group; empty for the whole fleet
  * @param epoch the group's epoch after the entry
  * @param kind the entry's kind, e.g. {@code switch-started}
- * @param actor the rule or the person
- * @param message what happened and why, as a sentence
- * @param details evidence, positions and times by name; times end in {@code _micros}
+ * @param actor the rule or the operator
+ * @param message what happened and why
+ * @param details evidence, positions and durations by name; duration keys end in {@code _micros}
  */
 public record AuditEvent(
         long index,
@@ -27,15 +27,17 @@ public record AuditEvent(
         String message,
         SortedMap<String, String> details) {
     /**
-     * The maximum length of the text and the details, in characters. Every master keeps {@link ClusterState#MAX_RECENT_EVENTS} events in its
-     * memory.
+     * Maximum total length of the message and details, in characters. Every master keeps
+     * {@link ClusterState#MAX_RECENT_EVENTS} events in memory.
      */
     private static final int MAX_LENGTH = 10_000;
 
-    /** The length up to which a text is never cut. So names, numbers and times stay whole, however many there are. */
+    /**
+     * Values up to this length are never truncated, so names, numbers and durations stay intact however many there are.
+     */
     private static final int MIN_TRUNCATED_LENGTH = 200;
 
-    /** Copies the details. Where all is too long, no text keeps more than its share. */
+    /** Copies the details. If the total is too long, truncates each value to an equal share. */
     public AuditEvent {
         TreeMap<String, String> copy = new TreeMap<>(details);
         if (message.length() + copy.values().stream().mapToInt(String::length).sum() > MAX_LENGTH) {

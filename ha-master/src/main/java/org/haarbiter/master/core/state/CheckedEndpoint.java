@@ -6,45 +6,45 @@ import org.jspecify.annotations.Nullable;
  * One address of an {@link EndpointGroup}, and its state. Immutable.
  *
  * @param address a literal IPv4 or IPv6 address
- * @param site the endpoint's site; empty if that isn't given
- * @param weight the endpoint's share of the traffic relative to others, 1 to 1000
- * @param order the endpoint's rank in groups that prefer some endpoints, the lower the better; 0 to 1000
- * @param capacity the load that the endpoint can take, in the unit of {@link EndpointGroup#loads}; 0 if that isn't given
- * @param state the decisions about the endpoint
+ * @param site the endpoint's site; empty if not set
+ * @param weight the endpoint's relative share of the traffic, 1 to 1000
+ * @param order the endpoint's rank in groups that prefer some endpoints, lowest first; 0 to 1000
+ * @param capacity the load that the endpoint can handle, in the unit of {@link EndpointGroup#loads}; 0 if not set
+ * @param state the endpoint's health and serving state
  */
 public record CheckedEndpoint(String address, String site, int weight, int order, long capacity, State state) {
 
-    /** The most that a weight and an order may be. */
+    /** The maximum weight and order. */
     public static final int MAX_WEIGHT = 1_000;
 
-    /** The most that a capacity and a load may be. */
+    /** The maximum capacity and load. */
     public static final long MAX_CAPACITY = 1_000_000_000;
 
-    /** An endpoint's health, as a quorum of masters found it. */
+    /** An endpoint's health according to a quorum of masters. */
     public enum Health {
-        /** The endpoint has no finding yet, or none since its address or the check changed. */
+        /** The endpoint has not been checked since it was added, or since its address or the check changed. */
         UNCHECKED,
         /** The endpoint can be used. */
         HEALTHY,
-        /** The endpoint can't be used. */
+        /** The endpoint cannot be used. */
         UNHEALTHY
     }
 
-    /** An operator's order for an endpoint. */
+    /** The kind of a manual override. */
     public enum OverrideMode {
-        /** No clients are to be sent to the endpoint: it is under maintenance. */
+        /** The endpoint is under maintenance and gets no clients. */
         DRAINED,
-        /** Clients are sent to the endpoint, whatever the checks find. */
+        /** The endpoint is served regardless of health checks. */
         FORCED_UP,
-        /** No clients are sent to the endpoint, whatever the checks find. */
+        /** The endpoint is not served regardless of health checks. */
         FORCED_DOWN;
 
-        /** True if this order keeps clients away from the endpoint. */
+        /** True if this override excludes the endpoint from service. */
         public boolean excludes() {
             return this != FORCED_UP;
         }
 
-        /** The order as text for operators. */
+        /** The override as text for operators. */
         public String describe() {
             return switch (this) {
                 case DRAINED -> "drained";
@@ -55,20 +55,20 @@ public record CheckedEndpoint(String address, String site, int weight, int order
     }
 
     /**
-     * A person's order, until the person ends it.
+     * A manual override, valid until an operator clears it.
      *
-     * @param sinceMillis the leader's wall clock; a label for people
+     * @param sinceMillis the leader's wall clock; for display only
      */
     public record ManualOverride(OverrideMode mode, String actor, String reason, long sinceMillis) {}
 
     /**
-     * The decisions about an endpoint.
+     * An endpoint's health and serving state.
      *
-     * @param health the health that the masters found
-     * @param reason the masters' reasons when the health changed; empty before
-     * @param sinceMillis the leader's wall clock when the health changed, or when the endpoint was set; a label for people
+     * @param health the health according to the masters
+     * @param reason the masters' check results at the last health change; empty before the first
+     * @param sinceMillis the leader's wall clock when the health changed or the endpoint was set; for display only
      * @param served whether clients may be sent to the endpoint; see {@link EndpointGroup}
-     * @param override an operator's order; null if there is none
+     * @param override the manual override; null if there is none
      */
     public record State(
             Health health,
@@ -82,17 +82,17 @@ public record CheckedEndpoint(String address, String site, int weight, int order
         return new State(Health.UNCHECKED, "", timestampMillis, served, override);
     }
 
-    /** True if an operator keeps clients away from the endpoint. */
+    /** True if a manual override excludes the endpoint from service. */
     boolean isExcluded() {
         return state.override() != null && state.override().mode().excludes();
     }
 
-    /** True if clients may be sent to the endpoint on its own merit, not only for lack of a better endpoint. */
+    /** True if the endpoint qualifies for service by its own state, not just as a last resort. */
     public boolean isEligible() {
         if (state.override() != null) {
             return !state.override().mode().excludes();
         }
-        // One that served before anybody looked goes on until somebody has.
+        // An unchecked endpoint that is being served stays in service until it is checked.
         return state.health() == Health.HEALTHY || (state.health() == Health.UNCHECKED && state.served());
     }
 

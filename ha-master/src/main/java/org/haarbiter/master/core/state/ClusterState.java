@@ -12,20 +12,21 @@ import org.jspecify.annotations.Nullable;
 import org.pcollections.TreePMap;
 
 /**
- * The state that results from the log. Immutable; the same on every master at the same index.
+ * The replicated state. Immutable; identical on every master at the same log index.
  *
  * @param groups the adopted groups, by name
- * @param registered the groups that aren't adopted yet and for whose agents adoption waits, by name; never an adopted group
+ * @param registered the groups that are registered and wait for their agents before adoption, by name; never an adopted
+ *     group
  * @param fleetPause the pause of every group; null if there is none
- * @param sites the data centres for which operators have given orders as a whole, by name
- * @param records the records that operators have put into the zone, by {@link StaticRecords#key}
- * @param endpoints the groups of endpoints, by name; no database, traffic class or manual address has the name of such a group
- * @param removedEndpoints the removed groups of endpoints that may still be in the DNS, by name, each with the log index of its
- *     removal
- * @param tombstones the groups of databases that were adopted and are forgotten, by name; never a group that is adopted now
- * @param dnsIndex the log index of the newest entry by which DNS names may have changed; 0 before the first. It runs ahead
- *     of the log once an operator has {@linkplain DnsEntries.SerialRaised raised} it
- * @param recentEvents the newest lines of the switch log, oldest first, at most {@link #MAX_RECENT_EVENTS}
+ * @param sites the sites that operators have paused or evacuated, by name
+ * @param records the static records that operators have added to the zone, by {@link StaticRecords#key}
+ * @param endpoints the endpoint groups, by name; no database group, traffic class or static record has the same name
+ * @param removedEndpoints the removed endpoint groups that may still have DNS records, by name, each with the log index
+ *     of its removal
+ * @param tombstones the deleted database groups, by name; never a group that is currently adopted
+ * @param dnsIndex the log index of the latest entry that may have changed DNS records; 0 before the first. It runs
+ *     ahead of the log once an operator has {@linkplain DnsEntries.SerialRaised raised} it
+ * @param recentEvents the latest audit events, oldest first, at most {@link #MAX_RECENT_EVENTS}
  */
 public record ClusterState(
         SortedMap<String, Group> groups,
@@ -39,7 +40,7 @@ public record ClusterState(
         long dnsIndex,
         List<AuditEvent> recentEvents) {
 
-    /** How many lines of the switch log are kept in the state, so that a master restored from a snapshot has them. */
+    /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
 
     /** Copies the collections. */
@@ -74,7 +75,10 @@ public record ClusterState(
         return groups.get(name);
     }
 
-    /** The group that has this traffic class, even a removed class whose name is still to go; null if no group has it. */
+    /**
+     * The group that has this traffic class, including a removed class that still has DNS records; null if there is
+     * none.
+     */
     public @Nullable Group groupOfClass(String name) {
         return groups.values().stream()
                 .filter(group -> group.dns().classes().containsKey(name))
@@ -82,21 +86,22 @@ public record ClusterState(
                 .orElse(null);
     }
 
-    /** The group that is expected under this name, or null. */
+    /** The registered group of this name, or null. */
     public @Nullable RegisteredGroup registeredGroup(String name) {
         return registered.get(name);
     }
 
     /**
-     * The groups that are new, or may differ from an earlier state's. An entry keeps the very objects of the groups that it leaves alone, so
-     * nothing is compared or searched: a storm has thousands of entries, and each would otherwise cost as much as a look at all groups.
+     * The groups that are new or may differ from an earlier state. Uses reference equality, because an entry reuses the
+     * objects of unchanged groups. A mass failure produces thousands of entries, and each would otherwise cost a scan
+     * of all groups.
      */
     @SuppressWarnings("ReferenceEquality")
     public List<Group> changedSince(ClusterState before) {
         if (groups == before.groups) {
             return List.of();
         }
-        // Mostly this is the very next state, after an entry about one group.
+        // Fast path: this is the immediately following state, after an entry about one group.
         int eventCount = recentEvents.size();
         Group onlyChanged = eventCount > 1
                         && !before.recentEvents.isEmpty()
@@ -143,7 +148,7 @@ public record ClusterState(
         return Math.max(event.index(), dnsIndex + 1);
     }
 
-    /** The state in which the zone's serial number and the epochs of all groups of endpoints are at least this high. */
+    /** The state in which the zone's serial number and the epochs of all endpoint groups are at least this high. */
     ClusterState withSerial(long minimum, AuditEvent event) {
         long serial = Math.max(minimum, nextDnsIndex(event));
         TreeMap<String, EndpointGroup> changed = new TreeMap<>(endpoints);
@@ -188,7 +193,7 @@ public record ClusterState(
                 eventsWith(event));
     }
 
-    /** The state with these groups of endpoints replacing the groups of the same names. */
+    /** The state with these endpoint groups replacing those of the same names. */
     ClusterState withEndpoints(Iterable<EndpointGroup> changes, AuditEvent event) {
         TreeMap<String, EndpointGroup> changed = new TreeMap<>(endpoints);
         TreeMap<String, Long> removed = new TreeMap<>(removedEndpoints);
@@ -211,7 +216,7 @@ public record ClusterState(
         return withEndpoints(remaining, removed, nextDnsIndex(event), event);
     }
 
-    /** The state after these names of removed groups of endpoints have left the DNS. */
+    /** The state after the DNS records of these removed endpoint groups are gone. */
     ClusterState withoutRemovedEndpoints(Iterable<String> names, AuditEvent event) {
         TreeMap<String, Long> removed = new TreeMap<>(removedEndpoints);
         names.forEach(removed::remove);
@@ -219,9 +224,9 @@ public record ClusterState(
     }
 
     /**
-     * The state from which restored or recovered masters start. The zone's serial number and the DNS epochs of endpoint groups must
-     * exceed whatever the lost masters have published: log indexes, or the Unix time of a {@link DnsEntries.SerialRaised} that the backup
-     * lacks.
+     * The state from which restored or recovered masters start. The zone's serial number and the DNS epochs of endpoint
+     * groups must exceed anything the lost masters published: log indexes, or the Unix time of a
+     * {@link DnsEntries.SerialRaised} that is missing from the backup.
      */
     public ClusterState withNewGeneration(AuditEvent event) {
         return withSerial(Math.max(event.index(), event.timestampMillis() / 1_000), event);
@@ -233,7 +238,7 @@ public record ClusterState(
                 groups, registered, fleetPause, sites, records, changed, removed, tombstones, index, eventsWith(event));
     }
 
-    /** The state with this group adopted. No group of its name counts as expected or forgotten any more. */
+    /** The state with this group adopted, and any registration or tombstone of its name removed. */
     ClusterState withAdopted(Group group, AuditEvent event) {
         SortedMap<String, GroupTombstone> newTombstones = persistent(tombstones).minus(group.name());
         return dropRegistration(group.name())
@@ -241,7 +246,7 @@ public record ClusterState(
                 .with(group, event);
     }
 
-    /** The state with an adopted group forgotten; the group's names are to go. */
+    /** The state with an adopted group deleted; its DNS records are still to be removed. */
     ClusterState withoutGroup(Group group, AuditEvent event) {
         SortedMap<String, Group> remaining = persistent(groups).minus(group.name());
         TreeMap<String, GroupTombstone> newTombstones = new TreeMap<>(tombstones);
@@ -257,7 +262,10 @@ public record ClusterState(
                 eventsWith(event));
     }
 
-    /** The state in which another cluster keeps the group, or none does where empty. The group's names stay in the DNS as they are. */
+    /**
+     * The state in which another arbiter cluster owns the group, or none if empty. The group's DNS records are left
+     * unchanged.
+     */
     ClusterState withOwner(String name, String cluster, long epoch, AuditEvent event) {
         GroupTombstone before = tombstones.get(name);
         GroupTombstone tombstone = new GroupTombstone(
@@ -270,13 +278,13 @@ public record ClusterState(
                 eventsWith(event));
     }
 
-    /** True if another cluster keeps the group. */
+    /** True if another arbiter cluster owns the group. */
     public boolean isOwnedElsewhere(String name) {
         GroupTombstone tombstone = tombstones.get(name);
         return tombstone != null && !tombstone.ownerCluster().isEmpty();
     }
 
-    /** The state once no DNS server shows the names of these forgotten groups any more. */
+    /** The state after the records of these deleted groups are gone from every DNS server. */
     ClusterState withDnsRemoved(Iterable<String> names, AuditEvent event) {
         TreeMap<String, GroupTombstone> newTombstones = new TreeMap<>(tombstones);
         names.forEach(name -> newTombstones.computeIfPresent(
@@ -304,7 +312,7 @@ public record ClusterState(
                 newEvents);
     }
 
-    /** The forgotten group that had a traffic class of this name, which is still to go from the DNS; null if there is none. */
+    /** The deleted group whose traffic class of this name may still have DNS records; null if there is none. */
     public @Nullable String deletedGroupOfClass(String name) {
         return tombstones.entrySet().stream()
                 .filter(entry -> entry.getValue().reservesClassName(name))
@@ -361,7 +369,7 @@ public record ClusterState(
                 eventsWith(event));
     }
 
-    /** The orders for a data centre; {@link SiteState#DEFAULT} if there are none. */
+    /** A site's pause and evacuation state; {@link SiteState#DEFAULT} if it has neither. */
     public SiteState site(String name) {
         return sites.getOrDefault(name, SiteState.DEFAULT);
     }
@@ -410,12 +418,12 @@ public record ClusterState(
         return eventCount;
     }
 
-    /** A map that can't be changed. The next state shares all of it but what an entry changes, so an entry costs the same in any fleet. */
+    /** An immutable map with structural sharing, so that the cost of an entry does not grow with the fleet. */
     static <V> TreePMap<String, V> persistent(SortedMap<String, V> map) {
         return map instanceof TreePMap<String, V> persistentMap ? persistentMap : TreePMap.from(map);
     }
 
-    /** True if a pause of the fleet or of a site, or the stage of an evacuation, is another than before. These concern many groups. */
+    /** True if a fleet or site pause, or the stage of an evacuation, has changed. These affect many groups. */
     public boolean overridesDifferFrom(ClusterState before) {
         return !Objects.equals(fleetPause, before.fleetPause)
                 || !sites.keySet().equals(before.sites.keySet())

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** The log entries about DNS names, and where the names lead. */
+/** The log entries about DNS records. */
 public final class DnsEntries {
 
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
@@ -19,11 +19,11 @@ public final class DnsEntries {
     /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
-    /** Every authoritative server was read back with the names of this epoch. */
+    /** The records of this epoch were verified on every authoritative server. */
     @LogEntry.Kind("dns-published")
     public record DnsPublished(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
             implements AtEpoch {
-        /** Copies the times. */
+        /** Copies the durations. */
         public DnsPublished {
             durations = Collections.unmodifiableSortedMap(new TreeMap<>(durations));
         }
@@ -48,9 +48,10 @@ public final class DnsEntries {
     }
 
     /**
-     * An operator has raised the group's epoch above that of its DNS records, which a lost log wrote. The primary stays writable.
+     * An operator has raised the group's epoch above that of its DNS records, which were published from a lost log. The
+     * primary stays writable.
      *
-     * @param dnsEpoch the epoch that the zone holds
+     * @param dnsEpoch the epoch in the zone
      */
     @LogEntry.Kind("epoch-raised")
     public record EpochRaised(
@@ -76,8 +77,8 @@ public final class DnsEntries {
     }
 
     /**
-     * An operator has raised the numbers that derive from the log index above those that a lost log published: the serial number of the
-     * embedded DNS server's zone, and the epochs of groups of endpoints.
+     * An operator has raised the numbers that derive from the log index above those published from a lost log: the
+     * serial number of the embedded DNS server's zone, and the epochs of endpoint groups.
      */
     @LogEntry.Kind("serial-raised")
     public record SerialRaised(long minimum, String actor, String reason, long timestampMillis) implements AtAnyEpoch {
@@ -97,9 +98,9 @@ public final class DnsEntries {
     }
 
     /**
-     * An operator has set where a traffic class of the group's clients is sent, or has removed the class.
+     * An operator has set or removed a traffic class of the group.
      *
-     * @param name the name of the class, which is also its name in the DNS
+     * @param name the name of the class, which is also its DNS name
      */
     @LogEntry.Kind("traffic-class-set")
     public record TrafficClassSet(
@@ -131,7 +132,7 @@ public final class DnsEntries {
         }
     }
 
-    /** No DNS server shows the name of a removed class any more: another group may have it. */
+    /** The records of a removed class are gone from every DNS server, so another group may use its name. */
     @LogEntry.Kind("traffic-class-deleted")
     public record TrafficClassDeleted(String group, String name, long timestampMillis) implements AtAnyEpoch {
         @Override
@@ -155,8 +156,8 @@ public final class DnsEntries {
     }
 
     /**
-     * The members that clients may be sent to have changed. One entry covers many groups, so that it never comes between a group and
-     * a decision about it. The entry is based on no epoch, since it describes members, whichever of them is primary.
+     * The serving members have changed. One entry covers many groups, so that it never delays a decision on one of
+     * them. It applies at any epoch, because it describes members regardless of which is primary.
      *
      * @param changes the new serving members, by group
      */
@@ -200,7 +201,7 @@ public final class DnsEntries {
         }
     }
 
-    /** An operator has put records into the zone, or has removed them if they have no values. */
+    /** An operator has set static records in the zone, or removed them if they have no values. */
     @LogEntry.Kind("records-set")
     public record RecordsSet(StaticRecords records, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
@@ -226,9 +227,9 @@ public final class DnsEntries {
     }
 
     /**
-     * An operator has set the endpoints that a name leads to. Endpoints that the group had before keep their known state.
+     * An operator has created or updated an endpoint group. Existing endpoints keep their state.
      *
-     * @param desired the group of endpoints; only the parts that an operator can set are read
+     * @param desired the endpoint group; only the fields that an operator can set are read
      */
     @LogEntry.Kind("endpoints-set")
     public record EndpointGroupSet(EndpointGroup desired, String actor, String reason, long timestampMillis)
@@ -255,7 +256,7 @@ public final class DnsEntries {
         }
     }
 
-    /** A person has removed a group of endpoints. */
+    /** An operator has removed an endpoint group. */
     @LogEntry.Kind("endpoints-removed")
     public record EndpointGroupRemoved(String name, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
@@ -279,9 +280,9 @@ public final class DnsEntries {
     }
 
     /**
-     * No DNS server shows the names of these removed groups of endpoints any more.
+     * The records of these removed endpoint groups are gone from every DNS server.
      *
-     * @param removed by name, the log index of the entry that removed the group; a later removal isn't affected
+     * @param removed by name, the log index of the entry that removed the group; a later removal is not affected
      */
     @LogEntry.Kind("endpoint-dns-removed")
     public record EndpointDnsRemoved(SortedMap<String, Long> removed, long timestampMillis) implements AtAnyEpoch {
@@ -315,9 +316,9 @@ public final class DnsEntries {
     }
 
     /**
-     * No DNS server shows the names of these forgotten groups of databases any more.
+     * The records of these deleted database groups are gone from every DNS server.
      *
-     * @param epochs by group, the epoch at which it was forgotten; a group that was forgotten again later isn't affected
+     * @param epochs by group, the epoch of its tombstone; a later deletion is not affected
      */
     @LogEntry.Kind("group-dns-removed")
     public record GroupDnsRemoved(SortedMap<String, Long> epochs, long timestampMillis) implements AtAnyEpoch {
@@ -352,28 +353,28 @@ public final class DnsEntries {
     }
 
     /**
-     * The judgement of endpoints by a quorum of masters has changed. One entry covers many groups, so that it never comes between a
-     * group of databases and a decision about it.
+     * The health of endpoints has changed, according to a quorum of masters. One entry covers many groups, so that it
+     * never delays a decision on a database group.
      *
-     * @param changes the judgements, by group of endpoints and endpoint
+     * @param changes the verdicts, by endpoint group and endpoint
      */
     @LogEntry.Kind("endpoint-health-changed")
     public record EndpointHealthChanged(SortedMap<String, GroupVerdicts> changes, long timestampMillis)
             implements AtAnyEpoch {
         /**
-         * The judgements for one group of endpoints.
+         * The verdicts for one endpoint group.
          *
-         * @param setIndex the setIndex of the group as it was checked; the judgements don't apply to a group with another setIndex
-         * @param verdicts the judgements, by endpoint
+         * @param setIndex the setIndex of the group as it was checked; the verdicts do not apply to another version
+         * @param verdicts the verdicts, by endpoint
          */
         public record GroupVerdicts(long setIndex, SortedMap<String, EndpointGroup.HealthVerdict> verdicts) {
-            /** Copies the findings. */
+            /** Copies the verdicts. */
             public GroupVerdicts {
                 verdicts = Collections.unmodifiableSortedMap(new TreeMap<>(verdicts));
             }
         }
 
-        /** Copies the judgements. */
+        /** Copies the changes. */
         public EndpointHealthChanged {
             changes = Collections.unmodifiableSortedMap(new TreeMap<>(changes));
         }
@@ -413,9 +414,9 @@ public final class DnsEntries {
     }
 
     /**
-     * An operator has ordered where clients of a group of endpoints are sent.
+     * An operator has set or cleared the manual override of an endpoint.
      *
-     * @param override the order; null if an earlier order has ended
+     * @param override the override; null if it was cleared
      */
     @LogEntry.Kind("endpoint-overridden")
     public record EndpointOverridden(

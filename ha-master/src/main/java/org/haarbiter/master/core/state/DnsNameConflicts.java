@@ -5,9 +5,9 @@ import java.util.SortedMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Checks whether a DNS name is taken already. A name in the DNS belongs to one thing only. */
+/** Checks whether a DNS name is already in use. Each name has only one owner. */
 public final class DnsNameConflicts {
-    /** Why a group of endpoints can't have this name; null where it can. */
+    /** The reason why an endpoint group cannot have this name; null if it can. */
     public static @Nullable String forEndpointGroup(ClusterState state, String name) {
         String classConflict = forTrafficClass(state, name, "");
         if (classConflict != null) {
@@ -26,7 +26,10 @@ public final class DnsNameConflicts {
         return null;
     }
 
-    /** Why no traffic class, database or record by hand can have this name; null where no endpoints have it. */
+    /**
+     * The reason why a traffic class, database group or static record cannot have this name; null if no endpoint group
+     * has it.
+     */
     public static @Nullable String withEndpointGroup(ClusterState state, String name) {
         return state.endpoints().containsKey(name)
                 ? "the name '" + name
@@ -35,7 +38,7 @@ public final class DnsNameConflicts {
                 : null;
     }
 
-    /** Why no new group of databases can have this name; null where one can. DNS doesn't tell capital letters from small ones. */
+    /** The reason why a new database group cannot have this name; null if it can. DNS names are case-insensitive. */
     public static @Nullable String forGroup(ClusterState state, String name) {
         String match = findIgnoringCase(state.groups(), name, "", any -> true);
         if (match == null) {
@@ -47,8 +50,8 @@ public final class DnsNameConflicts {
     }
 
     /**
-     * The reason why a traffic class of the group, or anything else, can't have this name. Null if the group's own class has the
-     * name, or no class has it.
+     * The reason why a traffic class of the group, or anything else, cannot have this name. Null if the group's own
+     * class has the name, or no class has it.
      */
     public static @Nullable String forTrafficClass(ClusterState state, String name, String group) {
         Group owner = state.groupOfClass(name);
@@ -66,8 +69,8 @@ public final class DnsNameConflicts {
     }
 
     /**
-     * A name that begins with the prefix and differs from the given name only by capitals; null if there is none. It looks only where a
-     * name begins so: a thousand groups that start at once each ask this many times a second.
+     * A name with this prefix that differs from the given name only in case; null if there is none. It descends only
+     * into existing prefixes, because a thousand groups that start at once each call this many times a second.
      */
     private static <V> @Nullable String findIgnoringCase(
             SortedMap<String, V> names, String name, String prefix, Predicate<V> filter) {

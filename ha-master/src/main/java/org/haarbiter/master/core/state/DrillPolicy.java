@@ -4,8 +4,11 @@ package org.haarbiter.master.core.state;
 public enum DrillPolicy {
     /** No drills. */
     NONE,
-    /** A planned switch, which loses nothing. */
+    /** A switchover, which is lossless. */
     SWITCHOVER,
-    /** A planned switch, or killing the primary's server. A kill loses what the group's durability lets a crash lose. */
+    /**
+     * A switchover, or killing the primary's server. A kill can lose as much as the group's durability allows for a
+     * crash.
+     */
     KILL
 }

@@ -2,13 +2,14 @@ package org.haarbiter.master.core.state;
 
 /** A group's guarantee for acknowledged writes. */
 public enum Durability {
-    /** No write that a client saw acknowledged is missing after a switch; where that can't be proved, no automatic switch. */
+    /** No acknowledged write is missing after a switch. If that cannot be proved, there is no automatic failover. */
     LOSSLESS,
     /**
-     * Like {@link #AVAILABLE}, but no member is promoted automatically if it may lack more than a stated amount of the old primary's
-     * writes. Writes count up to the moment at which that primary stopped, or may have stopped.
+     * Like {@link #AVAILABLE}, but no member is promoted automatically if it may be missing more than a configured
+     * amount of the old primary's writes. Writes count up to the time at which that primary stopped, or may have
+     * stopped.
      */
     BOUNDED,
-    /** Writes are available as soon as it is sure that the old primary takes none; the newest may be missing. */
+    /** Fails over as soon as the old primary is certainly not writable. The latest writes may be lost. */
     AVAILABLE
 }

@@ -3,19 +3,21 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The check by which every master finds out whether an endpoint of a group can be used. Immutable.
+ * The health check that every master runs on each endpoint of a group. Immutable.
  *
  * @param kind the operation that has to succeed
  * @param port the port to check, 1 to 65535
  * @param path the path that {@link Kind#HTTP} and {@link Kind#HTTPS} request; empty otherwise
- * @param host the Host header and the name that a TLS server is asked for; empty for the endpoint's address
- * @param expectedStatus the status of the HTTP answer, 100 to 599; 0 for any from 200 to 399
- * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP answer; empty for anything
- * @param verifyCertificate whether a TLS server's certificate must be of an authority that the master trusts, and for {@code host}
- * @param intervalMillis the time from one check of an endpoint to its next, give or take a tenth
- * @param timeoutMillis the longest that a check may take, connecting included; at most the interval
- * @param rise the number of successes in a row that make an endpoint healthy to a master
- * @param fall the number of failures in a row that make an endpoint unhealthy
+ * @param host the Host header and the TLS server name; empty for the endpoint's address
+ * @param expectedStatus the HTTP response status, 100 to 599; 0 for any from 200 to 399
+ * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP response; empty for
+ *     any body
+ * @param verifyCertificate whether the server certificate must be issued by a CA that the master trusts, and match
+ *     {@code host}
+ * @param intervalMillis the time between two checks of an endpoint, with 10% jitter
+ * @param timeoutMillis the timeout of a check, including the connect; at most the interval
+ * @param rise the number of consecutive successes after which a master considers an endpoint healthy
+ * @param fall the number of consecutive failures after which it considers an endpoint unhealthy
  */
 public record EndpointCheck(
         Kind kind,
@@ -30,7 +32,7 @@ public record EndpointCheck(
         int rise,
         int fall) {
 
-    /** The number of bytes of an answer that are examined. */
+    /** The number of response bytes that are examined. */
     public static final int BODY_LIMIT_BYTES = 64 * 1024;
 
     private static final int MIN_INTERVAL_MILLIS = 200;
@@ -45,9 +47,9 @@ public record EndpointCheck(
     public enum Kind {
         /** A connection is accepted. */
         TCP,
-        /** A request is answered as expected. */
+        /** A request gets the expected response. */
         HTTP,
-        /** A request over TLS is answered as expected. */
+        /** A request over TLS gets the expected response. */
         HTTPS,
         /** A TLS handshake is completed. */
         TLS;

@@ -11,24 +11,24 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The addresses of a service that isn't a database, such as an application's front end or outbound gateways. A DNS name holds the
- * usable addresses. The masters check each address; the leader decides by the findings of a quorum, and the decision stands in the
- * log. Immutable.
+ * The addresses of a non-database service, such as an application front end or outbound gateways. A DNS name resolves
+ * to the usable addresses. The masters check each address; the leader decides from the results of a quorum, and logs
+ * the decision. Immutable.
  *
- * <p>The {@link CheckedEndpoint.State#served served} endpoints follow from the previous state and the findings. The fit endpoints
- * are served if there are {@code minHealthy} of them, and at least one. If there are fewer, no further endpoint is taken out: served
- * endpoints stay, whatever their health, and fit endpoints are added. So a name is never empty, and a fault of all endpoints at
- * once, or of the masters' network, moves no clients.
+ * <p>The {@link CheckedEndpoint.State#served served} endpoints are derived from the previous state and the check
+ * results. The eligible endpoints are served if there are {@code minHealthy} of them, and at least one. If there are
+ * fewer, no further endpoint is removed: served endpoints stay regardless of health, and eligible ones are added. So
+ * the name always resolves, and a failure of all endpoints at once, or of the masters' network, redirects no clients.
  *
- * @param name the group's name, which is also its name in the DNS, relative to the zone
- * @param ttlSeconds for how long resolvers may keep the name, 0 to 86400
- * @param mode which of the served endpoints the name holds
- * @param minHealthy with fewer fit endpoints than this, no endpoint is taken out; 0 counts as 1
- * @param check the check of each endpoint
- * @param loads the peak load of each region's clients, in the unit of the endpoints' capacities. The empty name stands for clients
- *     of no region. A missing region's load is unknown, and not limited
+ * @param name the group's name, which is also its DNS name, relative to the zone
+ * @param ttlSeconds the TTL of the records, 0 to 86400
+ * @param mode which of the served endpoints the name resolves to
+ * @param minHealthy with fewer eligible endpoints than this, no endpoint is removed; 0 counts as 1
+ * @param check the health check of each endpoint
+ * @param loads the peak load of each region's clients, in the unit of the endpoints' capacities. The empty name stands
+ *     for clients outside any region. A missing region's load is unknown, and not limited
  * @param setIndex the log index of the entry by which an operator last set the group
- * @param dnsIndex the log index of the newest entry that may have changed what the group's name holds
+ * @param dnsIndex the log index of the latest entry that may have changed the group's DNS records
  * @param endpoints the endpoints, by name
  */
 public record EndpointGroup(
@@ -48,10 +48,10 @@ public record EndpointGroup(
     /** The maximum number of endpoints in all groups together, since each master reports on every endpoint to the leader. */
     public static final int MAX_TOTAL_ENDPOINTS = 2_000;
 
-    /** The finding of a quorum of masters on an endpoint, with the reason. */
+    /** The verdict of a quorum of masters on an endpoint, with the reason. */
     public record HealthVerdict(boolean healthy, String reason) {}
 
-    /** Which endpoints the name holds. */
+    /** Which endpoints the name resolves to. */
     public enum Mode {
         /** All served endpoints. */
         ALL,
@@ -106,7 +106,7 @@ public record EndpointGroup(
         return allExcludedProblem();
     }
 
-    /** The reason why an operator may not give this order; null if nothing speaks against it. */
+    /** The reason why this override is not allowed; null if it is. */
     public @Nullable String overrideProblem(String endpoint, CheckedEndpoint.@Nullable ManualOverride override) {
         CheckedEndpoint current = endpoints.get(endpoint);
         if (current == null) {
@@ -137,8 +137,8 @@ public record EndpointGroup(
     }
 
     /**
-     * The group as an operator sets it, with the known state of the endpoints that stay. In a new group all endpoints are served until
-     * they are checked. An endpoint that joins later, or has moved, waits until it is found healthy.
+     * The group as an operator sets it, keeping the state of existing endpoints. In a new group all endpoints are
+     * served until they are checked. An endpoint that is added later, or has moved, is served only once it is healthy.
      *
      * @param before the previous group of this name; null if there is none
      */
@@ -153,7 +153,8 @@ public record EndpointGroup(
                         previous == null ? null : previous.state().override();
                 state = CheckedEndpoint.unchecked(before == null, timestampMillis, override);
             } else if (before != null && !before.check.equals(check)) {
-                // What another check found tells nothing of this one; whoever serves goes on until it has looked.
+                // Results of the old check do not apply to the new one. Served endpoints stay in service until it has
+                // run.
                 state = CheckedEndpoint.unchecked(
                         previous.state().served(),
                         timestampMillis,
@@ -175,7 +176,7 @@ public record EndpointGroup(
                 selectServed(merged));
     }
 
-    /** The group after these judgements of the masters. Judgements on endpoints that the group no longer has are ignored. */
+    /** The group after these verdicts. Verdicts on endpoints that the group no longer has are ignored. */
     EndpointGroup withVerdicts(SortedMap<String, HealthVerdict> verdicts, long timestampMillis) {
         TreeMap<String, CheckedEndpoint> updated = new TreeMap<>(endpoints);
         verdicts.forEach((endpoint, verdict) -> updated.computeIfPresent(
@@ -189,7 +190,7 @@ public record EndpointGroup(
         return withEndpoints(selectServed(updated));
     }
 
-    /** The group after an operator's order for an endpoint; a null order ends the present order. */
+    /** The group with a manual override of an endpoint; null clears the override. */
     public EndpointGroup withOverride(String endpoint, CheckedEndpoint.@Nullable ManualOverride override) {
         TreeMap<String, CheckedEndpoint> updated = new TreeMap<>(endpoints);
         updated.computeIfPresent(endpoint, (key, previous) -> previous.withOverride(override));
@@ -200,7 +201,7 @@ public record EndpointGroup(
         return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, dnsIndex, changed);
     }
 
-    /** The group, marked with the index of an entry that may have changed what its name holds. */
+    /** The group, marked with the index of an entry that may have changed its DNS records. */
     EndpointGroup withDnsIndex(long index) {
         return new EndpointGroup(name, ttlSeconds, mode, minHealthy, check, loads, setIndex, index, endpoints);
     }
@@ -216,7 +217,7 @@ public record EndpointGroup(
                 checked.withServed(
                         checked.isEligible() || (!enough && checked.state().served() && !checked.isExcluded()))));
         if (result.values().stream().noneMatch(checked -> checked.state().served())) {
-            // Whoever served is gone, by a person's hand: better one that may not answer than none.
+            // An operator has taken out every served endpoint. A possibly unhealthy endpoint is better than none.
             result.replaceAll((endpoint, checked) -> checked.withServed(!checked.isExcluded()));
         }
         return result;
@@ -233,7 +234,7 @@ public record EndpointGroup(
         return Collections.unmodifiableSortedSet(names);
     }
 
-    /** The endpoints that are served only because too few are fit. */
+    /** The endpoints that are served only because too few are eligible. */
     public SortedSet<String> servedAsLastResort() {
         TreeSet<String> names = new TreeSet<>(served());
         names.removeIf(endpoint -> {
@@ -244,10 +245,10 @@ public record EndpointGroup(
     }
 
     /**
-     * The addresses that the name holds, never none.
+     * The addresses that the name resolves to; never empty.
      *
-     * @param sitesByRegion each region's sites, the nearest first; without any, the name is the same for all clients
-     * @return the sorted addresses by region, and under the empty name for clients of no region
+     * @param sitesByRegion each region's sites, nearest first; if empty, all clients get the same addresses
+     * @return the sorted addresses by region, and under the empty name for clients outside any region
      */
     public SortedMap<String, List<String>> addresses(SortedMap<String, List<String>> sitesByRegion) {
         TreeMap<String, List<String>> addresses = new TreeMap<>();
@@ -264,7 +265,7 @@ public record EndpointGroup(
         return addresses;
     }
 
-    /** True if this group's name holds the same as the other group's name. */
+    /** True if both groups have the same DNS records. */
     boolean hasSameDnsAs(EndpointGroup hasOtherEligible) {
         if (ttlSeconds != hasOtherEligible.ttlSeconds
                 || mode != hasOtherEligible.mode

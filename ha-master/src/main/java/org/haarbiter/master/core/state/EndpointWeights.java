@@ -10,15 +10,19 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
 /**
- * Each endpoint's share of the client traffic of an {@link EndpointGroup}. A region's clients are sent to the first of its sites
- * that has a served endpoint. Traffic beyond that site's capacity goes to the next sites. Immutable.
+ * Each endpoint's share of the client traffic of an {@link EndpointGroup}. A region's clients are sent to the first of
+ * its sites that has a served endpoint. Traffic beyond that site's capacity overflows to the next sites. Immutable.
  *
- * @param perMille each endpoint's part of a region's traffic, by region (empty name: clients of no region) and endpoint; never 0
- * @param capacityProblems the capacities that keep traffic from where it would go; empty if none do
+ * @param perMille each endpoint's share of a region's traffic, by region (empty name: clients outside any region) and
+ *     endpoint; never 0
+ * @param capacityProblems the capacity limits that divert traffic from its preferred endpoints; empty if there are none
  */
 public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perMille, List<Problem> capacityProblems) {
 
-    /** The parts in one unit of load: enough to divide the smallest load among the most endpoints with the most different weights. */
+    /**
+     * Fixed-point scale of a load: enough to divide the smallest load among the maximum number of endpoints with any
+     * weights.
+     */
     private static final long PARTS_PER_UNIT = 1_000_000;
 
     /** Copies the collections. */
@@ -30,9 +34,9 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
         capacityProblems = List.copyOf(capacityProblems);
     }
 
-    /** The demand of a region's clients: the part that is still open, and the part that is assigned. */
+    /** The demand of a region's clients, split into the assigned and the remaining part. */
     private static final class RegionDemand {
-        /** The endpoints that the clients are sent to, by the site's nearness, and within a site from the best order on. */
+        /** The served endpoints, by site distance and then by order. */
         final TreeMap<Integer, TreeMap<Integer, List<String>>> tiers;
 
         final boolean loadKnown;
@@ -58,9 +62,9 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
     }
 
     /**
-     * Computes the present shares.
+     * Computes the current shares.
      *
-     * @param sitesByRegion each region's sites, the nearest first
+     * @param sitesByRegion each region's sites, nearest first
      */
     public static EndpointWeights of(EndpointGroup group, SortedMap<String, List<String>> sitesByRegion) {
         TreeMap<String, List<String>> regions = new TreeMap<>(sitesByRegion);
@@ -77,7 +81,7 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
                 .mapToInt(demand -> demand.tiers.lastKey())
                 .max()
                 .orElse(0);
-        // Each region has what is near to it before one that is farther away is sent there for want of better.
+        // Every region gets its nearby capacity before a more distant region overflows into it.
         for (int site = 0; site <= farthest; site++) {
             for (RegionDemand demand : demands.values()) {
                 TreeMap<Integer, List<String>> siteTiers = demand.tiers.get(site);
@@ -127,8 +131,8 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
     }
 
     /**
-     * Assigns traffic to a tier's endpoints by weight, as far as they have room. Traffic that one endpoint can't take goes to the others
-     * of the tier.
+     * Assigns traffic to a tier's endpoints by weight, up to their capacity. The excess goes to the other endpoints of
+     * the tier.
      */
     private static void assign(
             EndpointGroup group, List<String> tier, RegionDemand demand, TreeMap<String, Long> freeCapacity) {
@@ -186,8 +190,8 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
     }
 
     /**
-     * Each endpoint's part of all traffic with a known load, in thousandths. If no load is known, the part refers to the traffic of no
-     * region.
+     * Each endpoint's share of all traffic with a known load, in thousandths. If no load is known, the share refers to
+     * clients outside any region.
      */
     public SortedMap<String, Integer> overallShares(SortedMap<String, Long> loads) {
         TreeMap<String, Long> sums = new TreeMap<>();

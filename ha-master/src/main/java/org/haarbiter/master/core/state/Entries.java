@@ -29,7 +29,7 @@ public final class Entries {
                 current.withPause(pause), event(index, entry, current.epoch(), kind, actor, reason, new TreeMap<>()));
     }
 
-    /** The group, where it is at this epoch and no switch is under way; otherwise null. */
+    /** The group if it is at this epoch and no switch is in progress; otherwise null. */
     static @Nullable Group steadyGroup(ClusterState state, String group, long epoch) {
         Group current = state.group(group);
         return current != null

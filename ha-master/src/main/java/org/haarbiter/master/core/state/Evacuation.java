@@ -6,15 +6,16 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The evacuation of a data centre: why its primaries are to be elsewhere, and which groups have left it. With this record in the
- * log, a new leader goes on where the previous leader stopped. Immutable.
+ * The evacuation of a site, and the groups that have left it. It is replicated so that a new leader can continue it.
+ * Immutable.
  *
- * @param stage the present stage
- * @param parallelism how many groups are on the move at the same time
- * @param actor the operator who ordered the evacuation
+ * @param stage the current stage
+ * @param parallelism how many groups are moved concurrently
+ * @param actor the operator who requested the evacuation
  * @param reason the operator's reason
- * @param timestampMillis the time of the order, by the leader's clock
- * @param movedGroups the groups that left the site since then, by whatever switch, each with the member that was its primary there
+ * @param timestampMillis the time of the request, by the leader's clock
+ * @param movedGroups the groups that have left the site since then, by any kind of switch, each with its former primary
+ *     there
  */
 public record Evacuation(
         Stage stage,
@@ -24,35 +25,35 @@ public record Evacuation(
         long timestampMillis,
         SortedMap<String, String> movedGroups) {
 
-    /** How many groups may be on the move at the most. */
+    /** The maximum number of groups that are moved concurrently. */
     public static final int MAX_PARALLEL = 100;
 
     /** The stage of an evacuation. */
     public enum Stage {
-        /** Groups are switched over to members elsewhere. Groups that can't switch yet follow once they can. */
+        /** Groups are switched over to other sites, each as soon as it can be. */
         EVACUATING,
-        /** No group is moved any more. Members in the site are still not chosen while there is another candidate. */
+        /** No further groups are moved. Members in the site are still selected only if there is no other candidate. */
         STOPPED,
         /** The groups that have left are switched back. */
         FAILING_BACK,
-        /** No group is moved any more; the site is like any other. */
+        /** No further groups are moved, and the site is no longer avoided. */
         FAILBACK_STOPPED;
 
-        /** True if no member in the site is to become a primary while there is another candidate. */
+        /** True if members in the site are promoted only when there is no other candidate. */
         public boolean avoidsSite() {
             return this == EVACUATING || this == STOPPED;
         }
     }
 
-    /** The orders that an operator can give for an evacuation. */
+    /** The operator commands on an evacuation. */
     public enum Action {
-        /** The primaries leave. */
+        /** Moves the primaries out of the site. */
         EVACUATE,
-        /** No further group is moved, whichever way. */
+        /** Stops moving groups, in either direction. */
         STOP,
-        /** The groups that have left come back. */
+        /** Moves the groups that have left back to the site. */
         FAILBACK,
-        /** The evacuation is over, and every group stays where it is. */
+        /** Ends the evacuation; every group keeps its current primary. */
         END
     }
 
@@ -69,7 +70,7 @@ public record Evacuation(
         return new Evacuation(stage, parallelism, actor, reason, timestampMillis, newMovedGroups);
     }
 
-    /** The evacuation of a site after a person's act; null where it is over, or there was none. */
+    /** The evacuation of a site after an operator's command; null if it has ended or there was none. */
     static @Nullable Evacuation after(ClusterState state, FleetEntries.SiteEvacuated entry) {
         Evacuation before = state.site(entry.site()).evacuation();
         return switch (entry.action()) {
@@ -89,7 +90,7 @@ public record Evacuation(
                 TreeMap<String, String> movedGroups =
                         new TreeMap<>(before == null ? new TreeMap<>() : before.movedGroups());
                 for (Group group : state.groups().values()) {
-                    // One that is about to leave comes back once it has.
+                    // A group that is still leaving fails back afterwards.
                     if (before != null
                             && !(group.phase() instanceof Phase.Steady)
                             && group.primaryMember().site().equals(entry.site())) {
@@ -110,7 +111,7 @@ public record Evacuation(
         };
     }
 
-    /** The sites without a forgotten group: no evacuation waits for that group's return. */
+    /** The sites without a deleted group, so that no failback waits for it. */
     static SortedMap<String, SiteState> withoutGroup(SortedMap<String, SiteState> sites, String group) {
         TreeMap<String, SiteState> changed = new TreeMap<>(sites);
         sites.forEach((name, site) -> {
@@ -135,7 +136,7 @@ public record Evacuation(
         }
     }
 
-    /** The sites after this change of a group. They record which groups have left an evacuated site, and which are back. */
+    /** The sites after this change of a group, recording whether it has left an evacuated site or returned. */
     static SortedMap<String, SiteState> trackMove(
             SortedMap<String, SiteState> sites, @Nullable Group before, Group after) {
         if (before == null || sites.isEmpty()) {

@@ -9,16 +9,17 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The entries for operators' temporary orders about a group, a site or the whole fleet, and for the actions taken on them. */
+/** The log entries for pauses, downtimes, evacuations and other operator commands on a group, a site or the fleet. */
 public final class FleetEntries {
 
     /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
     /**
-     * Automatic action stops for a group, or for the fleet if the group is empty. Pausing again only changes the reason and the end.
+     * Pauses automatic actions for a group, or for the fleet if the group is empty. Pausing again only changes the
+     * reason and the expiry.
      *
-     * @param durationMillis the longest duration; 0 until an operator ends the pause
+     * @param durationMillis the maximum duration; 0 until an operator ends the pause
      */
     @LogEntry.Kind("paused")
     public record Paused(String group, String actor, String reason, long timestampMillis, long durationMillis)
@@ -32,7 +33,7 @@ public final class FleetEntries {
         }
     }
 
-    /** Automatic action goes on. */
+    /** Resumes automatic actions. */
     @LogEntry.Kind("resumed")
     public record Resumed(String group, String actor, String reason, long timestampMillis) implements AtAnyEpoch {
         @Override
@@ -42,10 +43,10 @@ public final class FleetEntries {
     }
 
     /**
-     * An operator works on a member: the member isn't promoted, gets no clients, and its problems are expected. Starting the downtime
-     * again only changes the reason and the end.
+     * Starts a member's downtime: it is not promoted, gets no clients, and its problems are expected. Starting it again
+     * only changes the reason and the expiry.
      *
-     * @param durationMillis the longest duration
+     * @param durationMillis the maximum duration
      */
     @LogEntry.Kind("downtime-started")
     public record DowntimeStarted(
@@ -72,7 +73,7 @@ public final class FleetEntries {
         }
     }
 
-    /** Nobody works on the member any more. */
+    /** Ends a member's downtime. */
     @LogEntry.Kind("downtime-ended")
     public record DowntimeEnded(String group, String member, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
@@ -95,9 +96,10 @@ public final class FleetEntries {
     }
 
     /**
-     * Automatic action stops for the groups whose primary is in a site. Pausing again only changes the reason and the end.
+     * Pauses automatic actions for the groups whose primary is in a site. Pausing again only changes the reason and the
+     * expiry.
      *
-     * @param durationMillis the longest duration; 0 until an operator ends the pause
+     * @param durationMillis the maximum duration; 0 until an operator ends the pause
      */
     @LogEntry.Kind("site-paused")
     public record SitePaused(String site, String actor, String reason, long timestampMillis, long durationMillis)
@@ -115,7 +117,7 @@ public final class FleetEntries {
         }
     }
 
-    /** Automatic action goes on for the groups of a site. */
+    /** Resumes automatic actions for the groups of a site. */
     @LogEntry.Kind("site-resumed")
     public record SiteResumed(String site, String actor, String reason, long timestampMillis) implements AtAnyEpoch {
         @Override
@@ -137,9 +139,9 @@ public final class FleetEntries {
     }
 
     /**
-     * A person wants the primaries of a site elsewhere, or back.
+     * An operator has started, stopped or ended the evacuation or failback of a site.
      *
-     * @param parallelism how many groups are on the move at the same time
+     * @param parallelism how many groups are moved concurrently
      */
     @LogEntry.Kind("site-evacuated")
     public record SiteEvacuated(
@@ -181,7 +183,7 @@ public final class FleetEntries {
         }
     }
 
-    /** An operator has acknowledged the group's failovers: the next failover needn't wait because of them. */
+    /** An operator has acknowledged the group's failovers, which clears the cooldown. */
     @LogEntry.Kind("failovers-acknowledged")
     public record FailoversAcknowledged(String group, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {
@@ -198,7 +200,7 @@ public final class FleetEntries {
     }
 
     /**
-     * An operator has written a note into the switch log.
+     * An operator has added a note to the audit log.
      *
      * @param epoch the switch that the note is about
      */
@@ -212,11 +214,11 @@ public final class FleetEntries {
     }
 
     /**
-     * An operator has changed which masters vote. The membership itself is the Raft log's own matter; this entry records who asked, and
-     * why.
+     * An operator has changed the masters' membership. Raft manages the membership itself; this entry records the actor
+     * and the reason.
      *
-     * @param master the master's name and Raft address, or the address alone if the leader's settings don't name it
-     * @param problem the reason why the master stays; empty except with {@link MasterChange#REMOVAL_FAILED}
+     * @param master the master's name and Raft address, or only the address if it is not in the leader's settings
+     * @param problem the reason why the removal failed; empty except with {@link MasterChange#REMOVAL_FAILED}
      */
     @LogEntry.Kind("master-changed")
     public record MasterChanged(
@@ -232,12 +234,12 @@ public final class FleetEntries {
     }
 
     /**
-     * A hook has been run. The entry belongs to no group, so that it never comes between a group and a decision about it.
+     * A hook has finished. The entry belongs to no group, so that it never delays a decision on the group.
      *
      * @param groupName the group
      * @param epoch the epoch of the switch
-     * @param dueIndex the index of the log entry that made the hook due
-     * @param text how the hook ended
+     * @param dueIndex the index of the log entry that triggered the hook
+     * @param text the hook's result
      * @param details the hook and its output; for the audit log only
      */
     @LogEntry.Kind("hook-finished")

@@ -15,19 +15,19 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One replicated database as the log has it. Immutable.
+ * The replicated state of one database group. Immutable.
  *
  * @param name the group's name
- * @param engine the engine's name, for people only
+ * @param engine the engine's name, for display only
  * @param positionKind how the group's positions compare
  * @param policy the group's guarantees
- * @param epoch the group's fencing number; never falls
+ * @param epoch the group's fencing token; never decreases
  * @param primaryTerm the primary, and the facts that every proof about it relies on
- * @param phase where the group is between two steady states
+ * @param phase the current switch phase
  * @param members the members, by name
- * @param maintenance the operators' standing orders
- * @param history the facts of earlier epochs that still count
- * @param dns the facts that the group's DNS names follow from, beside its primary
+ * @param maintenance the active pause, downtimes and operator overrides
+ * @param history the state from earlier epochs that is still relevant
+ * @param dns the inputs of the group's DNS records, other than its primary
  * @param pendingHooks the switches for which a hook may still have to be run
  */
 public record Group(
@@ -52,18 +52,20 @@ public record Group(
     /**
      * The primary, and the facts that every proof about it relies on.
      *
-     * @param primary the member that takes writes, or is to; during {@link Phase.Sealing} and {@link Phase.Draining} the member that
-     *     is being replaced
-     * @param primaryInstance the server process that may open under this epoch; a server that was restarted since stays fenced
-     * @param requiredAcks a lower bound of how many acknowledgements each commit of the primary has waited for; 0 if that isn't
-     *     known. Every proof that nothing is lost relies on this number
-     * @param floor the position that every candidate of a lossless group must hold: the last candidate's position when it was chosen.
-     *     Otherwise a write that only the last candidate had would be lost if it died before passing the write on
-     * @param peers the members whose agents must all extend the lease when the primary goes on without masters. Every list that the
-     *     primary's agent has contains them all, so one refusal is enough. Empty until that agent has confirmed a list; without a list
-     *     the primary can't go on
-     * @param unmanagedAcks describes the clients outside the group that may have acknowledged writes which the replicas lack; empty
-     *     if there are none. Otherwise {@code requiredAcks} proves nothing
+     * @param primary the member that is or is becoming writable; during {@link Phase.Sealing} and
+     *     {@link Phase.Draining} the member that is being replaced
+     * @param primaryInstance the server process that may become writable at this epoch; a server that was restarted
+     *     since stays fenced
+     * @param requiredAcks a lower bound on the acks that each commit of the primary has waited for; 0 if unknown. The
+     *     lossless proof relies on this number
+     * @param floor the position that every candidate of a lossless group must have: the last candidate's position when
+     *     it was selected. Otherwise a write that only the last candidate had would be lost if it died before
+     *     replicating it
+     * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every list
+     *     that the primary's agent has contains them all, so one denial is enough. Empty until that agent has confirmed
+     *     a list; without a list there is no peer lease
+     * @param unmanagedAcks describes the clients outside the group that may have acknowledged writes which the replicas
+     *     are missing; empty if there are none. Otherwise {@code requiredAcks} proves nothing
      */
     public record PrimaryTerm(
             String primary,
@@ -79,11 +81,11 @@ public record Group(
     }
 
     /**
-     * The facts that the group's DNS names follow from, beside its primary.
+     * The inputs of the group's DNS records, other than its primary.
      *
-     * @param classes the traffic classes by their names, which no other group's classes have
+     * @param classes the traffic classes by name; names are unique across groups
      * @param serving the members that clients may be sent to
-     * @param publishedEpoch the newest epoch whose DNS records were read back from every server
+     * @param publishedEpoch the latest epoch whose DNS records were verified on every server
      */
     public record DnsState(SortedMap<String, TrafficClass> classes, ServingMembers serving, long publishedEpoch) {
         /** Copies the collection. */
@@ -93,11 +95,11 @@ public record Group(
     }
 
     /**
-     * The operators' standing orders.
+     * The group's active pause, downtimes and operator overrides.
      *
      * @param pause the pause of this group; null if there is none
-     * @param downtimes the members under maintenance, by name, with the operator and the end time; never the primary
-     * @param overrides the operators' lasting orders
+     * @param downtimes the members in downtime, by name, with the operator and the expiry; never the primary
+     * @param overrides the fenced members and the scheduled switchover
      */
     public record Maintenance(@Nullable Pause pause, SortedMap<String, Pause> downtimes, OperatorOverrides overrides) {
         /** Copies the collection. */
@@ -105,7 +107,7 @@ public record Group(
             downtimes = Collections.unmodifiableSortedMap(new TreeMap<>(downtimes));
         }
 
-        /** True if by this time of the wall clock the pause or a downtime ends, or a switchover is scheduled. */
+        /** True if the pause or a downtime expires, or a scheduled switchover is due, by this wall-clock time. */
         public boolean hasDeadlineBy(long timestampMillis) {
             OperatorOverrides.Scheduled scheduled = overrides.switchover();
             return (pause != null && pause.hasExpired(timestampMillis))
@@ -116,11 +118,11 @@ public record Group(
     }
 
     /**
-     * The facts of earlier epochs that still count.
+     * The state from earlier epochs that is still relevant.
      *
-     * @param consecutiveFailovers the group's automatic failovers in a row
-     * @param writerHistory the servers from which the group's history can have come
-     * @param membership the facts that the group must remember about operators' removals
+     * @param consecutiveFailovers the group's consecutive automatic failovers
+     * @param writerHistory the servers that may have written the group's history
+     * @param membership the group's adoption and its removed members
      */
     public record History(
             ConsecutiveFailovers consecutiveFailovers, WriterHistory writerHistory, MembershipHistory membership) {}
@@ -160,7 +162,7 @@ public record Group(
         return policy.durability();
     }
 
-    /** True if acknowledgements prove that nothing is lost, rather than a stream that was applied to its end. */
+    /** True if the group is lossless through acks, rather than through a stream that is applied to its end. */
     public boolean isLosslessByAcks() {
         return durability() == Durability.LOSSLESS && !positionKind.streamed();
     }
@@ -170,12 +172,12 @@ public record Group(
         return primaryTerm.requiredAcks() > 0 && positionKind.maxRequiredAcks() > 0;
     }
 
-    /** True if no member has been given a lease yet. */
+    /** True if no member has been granted a lease yet. */
     public boolean isJustAdopted() {
         return isAtFirstEpoch() && phase instanceof Phase.Promoting;
     }
 
-    /** The member that takes writes, or is to. */
+    /** The member that is or is becoming writable. */
     public Member primaryMember() {
         return member(primaryTerm.primary());
     }
@@ -198,7 +200,7 @@ public record Group(
 
     /** The members that may acknowledge the primary's commits, in the order of their names. */
     public List<Member> replicas() {
-        // Several rules ask this at each heartbeat, and a stream costs more than the work.
+        // Several rules call this at each heartbeat, and a stream would cost more than the work itself.
         List<Member> replicas = new ArrayList<>(members.size());
         for (Member member : members.values()) {
             if (member.status() == MembershipStatus.IN_SYNC && !member.name().equals(primaryTerm.primary())) {
@@ -208,13 +210,13 @@ public record Group(
         return replicas;
     }
 
-    /** The members that the read name leads to: the replicas that are well and have no class pinned, or else the primary. */
+    /** The members that the read name resolves to: the {@link #healthyReplicas}, or else the primary. */
     public SortedSet<String> readers() {
         SortedSet<String> readers = healthyReplicas();
         return readers.isEmpty() ? new TreeSet<>(List.of(primaryTerm.primary())) : readers;
     }
 
-    /** The replicas that are well and to which no class is pinned. */
+    /** The healthy replicas to which no traffic class is pinned. */
     public SortedSet<String> healthyReplicas() {
         SortedSet<String> pinned = pinnedMembers();
         TreeSet<String> replicas = new TreeSet<>();
@@ -231,7 +233,10 @@ public record Group(
         return maintenance.overrides().fenced().containsKey(member);
     }
 
-    /** The text that follows the name of a member that lacks transactions which the primary can't hand out any more. */
+    /**
+     * The message, without the leading member name, for a member that is missing transactions that the primary has
+     * purged.
+     */
     public String rebuildRequiredMessage(String member) {
         return "lacks transactions that " + primaryTerm.primary() + " has purged: hactl rebuild " + name + " " + member
                 + " --reason ...";
@@ -245,12 +250,12 @@ public record Group(
                         member, new TreeSet<>(List.of(member(member).address().host())));
     }
 
-    /** The epoch that the group's names belong to. Until a candidate is chosen, the names lead where they led before the switch. */
+    /** The epoch of the group's DNS records. They keep their previous values until a candidate is selected. */
     public long dnsEpoch() {
         return isSelectingCandidate() ? epoch - 1 : epoch;
     }
 
-    /** True if both groups agree in everything that their DNS names follow from. */
+    /** True if both groups have the same inputs for their DNS records. */
     boolean hasSameDnsAs(Group other) {
         return primaryTerm.primary().equals(other.primaryTerm.primary())
                 && dnsEpoch() == other.dnsEpoch()
@@ -260,17 +265,17 @@ public record Group(
     }
 
     /**
-     * The number of followers that must be cut off: R - W + 1. Then the old primary can't collect its acknowledgements any more, and
-     * every acknowledged write is known to one of those followers.
+     * The number of replicas that must be sealed: R - W + 1. The old primary can then no longer collect its acks, and
+     * every acknowledged write is on one of those replicas.
      */
     public int requiredSeals() {
         return replicas().size() - primaryTerm.requiredAcks() + 1;
     }
 
     /**
-     * The number of acknowledgements that the primary should wait for. It is half of the followers, so that both one lost follower and
-     * one lost primary can be borne. It is at least one, and no more than the engine supports. If losses are bounded, an engine that
-     * doesn't wait refuses writes while no replica is attached.
+     * The number of acks that the primary should wait for: half of the replicas, so that the group tolerates the loss
+     * of either one replica or the primary. At least one, and at most what the engine supports. With bounded
+     * durability, an engine that cannot wait rejects writes while no replica is attached.
      */
     public int desiredAcks() {
         if (positionKind.maxRequiredAcks() == 0) {
@@ -283,17 +288,14 @@ public record Group(
     }
 
     /**
-     * The number of acknowledgements that a new primary waits for from the start. If the engine doesn't wait, refusing writes at first
-     * would spare nothing.
+     * The number of acks that a new primary requires from the start. If the engine cannot wait, rejecting the first
+     * writes would gain nothing.
      */
     public int initialAcks() {
         return positionKind.maxRequiredAcks() == 0 ? 0 : desiredAcks();
     }
 
-    /**
-     * The peers that a primary would have to ask, if they were chosen now: all followers that may be promoted automatically, in name
-     * order.
-     */
+    /** The lease peers if they were chosen now: all replicas that may be promoted automatically, in name order. */
     public SortedSet<String> desiredPeers() {
         TreeSet<String> peers = new TreeSet<>();
         for (Member replica : replicas()) {
@@ -320,15 +322,18 @@ public record Group(
                 isSelectingCandidate() ? "" : primaryTerm.primary());
     }
 
-    /** True if this log issued the stamp, or adopted the group after it. False means that an agent with the stamp knows more than the log. */
+    /**
+     * True if this log issued the stamp, or adopted the group after it. False means that an agent with the stamp is
+     * ahead of the log.
+     */
     public boolean issued(EpochStamp stamp) {
         return stamp.epoch() < history.membership().firstEpoch()
                 || (stamp.epoch() <= epoch && history.membership().revisions().includes(stamp));
     }
 
     /**
-     * True if an agent with this stamp belongs to another group of the same name. A server at the member's recorded address is never foreign:
-     * it may have been adopted anew by masters that this log does not know.
+     * True if an agent with this stamp belongs to another group of the same name. A server at the member's recorded
+     * address is never foreign: it may have been adopted again by masters that this log does not know.
      */
     public boolean isForeign(String member, HostPort address, EpochStamp stamp) {
         if (stamp.groupId() == 0 || stamp.groupId() == history.membership().groupId()) {
@@ -377,7 +382,7 @@ public record Group(
                 builder.unmanagedAcks = "";
             }
             builder.primary = newPrimary;
-            // Whoever makes it the primary doesn't work on it any more.
+            // Promotion ends the member's downtime.
             builder.downtimes = downtimesWithout(newPrimary);
             builder.primaryInstance = instance;
             builder.requiredAcks = newRequiredAcks;
@@ -398,10 +403,10 @@ public record Group(
     }
 
     /**
-     * The group without a member, and without all records about that member. The member stays among the peers that the primary's agent
-     * must ask for a lease, until that agent is known to ask others.
+     * The group without a member and all records about it. The member remains a lease peer until the primary's agent
+     * has confirmed a new list.
      *
-     * @param newFloor the position that every later candidate of a lossless group must hold
+     * @param newFloor the position that every later candidate of a lossless group must have
      */
     Group withoutMember(String name, String newFloor) {
         TreeMap<String, Member> remaining = new TreeMap<>(members);
@@ -416,7 +421,10 @@ public record Group(
         });
     }
 
-    /** True if no member has been promoted since the group was adopted. Its primary may have been open before the adoption. */
+    /**
+     * True if no member has been promoted since the group was adopted. Its primary may have been writable before the
+     * adoption.
+     */
     public boolean isAtFirstEpoch() {
         return epoch == history.membership().firstEpoch();
     }
@@ -443,7 +451,7 @@ public record Group(
         return remaining;
     }
 
-    /** The group with a member under maintenance; a null downtime ends the maintenance. */
+    /** The group with a member in downtime; null ends the downtime. */
     Group withDowntime(String member, @Nullable Pause downtime) {
         SortedMap<String, Pause> changed = downtimesWithout(member);
         if (downtime != null) {
@@ -491,7 +499,7 @@ public record Group(
         });
     }
 
-    /** The part of a member's history that can have been promised to clients. */
+    /** The part of a member's history that may have been confirmed to clients. */
     public Position committedPart(Position position) {
         return history.writerHistory().isKnown()
                 ? position.guaranteedPart(history.writerHistory().writers(), floorPosition())
@@ -499,9 +507,9 @@ public record Group(
     }
 
     /**
-     * The part of a member's history that can have been acknowledged, if the group is {@link #isLosslessByAcks}. Each choice
-     * proved that {@link #floor} has what earlier primaries acknowledged, or an operator accepted the loss. So only the newest primary's
-     * writes count beyond the floor.
+     * The part of a member's history that may have been acknowledged, if the group is {@link #isLosslessByAcks}. Each
+     * candidate selection proved that {@link #floor} contains the writes that earlier primaries acknowledged, or an
+     * operator accepted the loss. So only the latest primary's writes count beyond the floor.
      */
     public Position acknowledgedPart(Position position) {
         return history.writerHistory().isKnown()

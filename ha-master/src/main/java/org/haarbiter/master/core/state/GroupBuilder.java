@@ -4,7 +4,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import org.jspecify.annotations.Nullable;
 
-/** The changeable fields of a group, so that a change names only the fields that it is about. */
+/** A mutable copy of a group's fields, so that an update sets only the fields that it changes. */
 final class GroupBuilder {
     private final Group original;
     Policy policy;

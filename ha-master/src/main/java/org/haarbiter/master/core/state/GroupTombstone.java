@@ -5,14 +5,14 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * A group that was forgotten on an operator's order, or that another cluster keeps. Agents' disks and DNS servers may still know its epochs, so a later
- * group of the same name goes on from there. Immutable.
+ * A group that an operator has deleted, or that another arbiter cluster owns. Agents and DNS servers may still know its
+ * epochs, so a later group of the same name continues from there. Immutable.
  *
- * @param epoch the epoch at which the group was forgotten: newer than all that the group had
- * @param classes the names of its traffic classes, which are to go from the DNS with the group's own names
- * @param dnsRemoved whether all of its names have left every DNS server
- * @param ownerCluster the other cluster whose masters keep the group; empty if none does. These masters then neither adopt it nor answer
- *     its agents, and its names aren't theirs
+ * @param epoch the epoch of the deletion; higher than any that the group had
+ * @param classes the names of its traffic classes, whose DNS records are removed with the group's
+ * @param dnsRemoved whether all its records are gone from every DNS server
+ * @param ownerCluster the other arbiter cluster that owns the group; empty if there is none. These masters then do not
+ *     adopt it, respond to its agents, or manage its DNS records
  */
 public record GroupTombstone(long epoch, SortedSet<String> classes, boolean dnsRemoved, String ownerCluster) {
     /** Copies the names. */
@@ -20,7 +20,7 @@ public record GroupTombstone(long epoch, SortedSet<String> classes, boolean dnsR
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));
     }
 
-    /** True if the group's names are still to go from the DNS, and this class name is one of them. */
+    /** True if the group's DNS records are still to be removed, and include this class name. */
     boolean reservesClassName(String className) {
         return !dnsRemoved && classes.contains(className);
     }

@@ -3,8 +3,8 @@ package org.haarbiter.master.core.state;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The conditions that the state must meet after every entry, whatever the entries were. Every master checks them after each apply,
- * and so does the simulator. The check is cheap: it looks at one group.
+ * The invariants that must hold after every entry. Every master checks them after each apply, and so does the
+ * simulator. The check is cheap because it examines only one group.
  */
 public final class Invariants {
     private Invariants() {}
@@ -12,7 +12,7 @@ public final class Invariants {
     /**
      * Compares the states before and after one entry.
      *
-     * @return a sentence that says what is broken; null where all is well
+     * @return a description of the violation; null if there is none
      */
     public static @Nullable String findViolation(ClusterState before, ClusterState after, LogEntry entry) {
         if (entry.group().isEmpty()) {

@@ -6,8 +6,8 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * An entry of the Raft log: a decision, never a heartbeat. Applying an entry is the only way in which the state changes, on every
- * node from the same bytes. Each entry carries the epoch it was based on and changes nothing when that epoch has passed.
+ * A Raft log entry: a decision, never a heartbeat. The state changes only by applying entries, from the same bytes on
+ * every node. An entry that is based on an epoch has no effect once that epoch has passed.
  */
 public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
 
@@ -20,8 +20,8 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
     }
 
     /**
-     * An entry that was decided on at an epoch of its group, and changes nothing once that epoch has passed. {@link Invariants} checks
-     * this.
+     * An entry that is based on an epoch of its group, and has no effect once that epoch has passed. {@link Invariants}
+     * checks this.
      */
     sealed interface AtEpoch extends LogEntry
             permits MemberEntries.AtEpoch, PolicyEntries.AtEpoch, SwitchEntries.AtEpoch, DnsEntries.AtEpoch {
@@ -29,7 +29,7 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
         long epoch();
     }
 
-    /** An entry that holds at any epoch: an operator's order, or a decision about many groups or none. */
+    /** An entry that applies at any epoch: an operator's command, or a decision about many groups or none. */
     sealed interface AtAnyEpoch extends LogEntry
             permits MemberEntries.AtAnyEpoch, SwitchEntries.AtAnyEpoch, DnsEntries.AtAnyEpoch, FleetEntries.AtAnyEpoch {
         @Override
@@ -41,14 +41,14 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
     /** The group that the entry is about; empty for the whole fleet. */
     String group();
 
-    /** The leader's wall clock when the entry was proposed; a label for people. */
+    /** The leader's wall clock when the entry was proposed; for display. */
     long timestampMillis();
 
     /**
      * The state after this entry.
      *
      * @param index the entry's index in the log
-     * @return the same object if the entry came too late and changes nothing
+     * @return the same object if the entry is stale and has no effect
      */
     ClusterState applyTo(ClusterState state, long index);
 }

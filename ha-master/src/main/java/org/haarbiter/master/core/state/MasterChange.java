@@ -1,21 +1,21 @@
 package org.haarbiter.master.core.state;
 
-/** A change of a master's vote, or of its role as leader. */
+/** A change of the masters' membership or leadership. */
 public enum MasterChange {
     /** The master votes from now on. */
     ADDED("master-added", "is added"),
     /** The master no longer votes. */
     REMOVED("master-removed", "is removed"),
-    /** The master leads and is to be removed. This is recorded beforehand, since afterwards the master can't write to the log any more. */
+    /** The leader is being removed. Recorded beforehand, because it cannot write to the log afterwards. */
     LEAVING("master-leaving", "leads and is being removed"),
     /** The master was leaving, but the removal failed. */
     REMOVAL_FAILED("master-removal-failed", "stays a master, its removal failed"),
     /**
-     * The master is to lead from now on. This is recorded beforehand, since afterwards the present leader can't write to the log any
-     * more.
+     * Leadership is being transferred to the master. Recorded beforehand, because the current leader cannot write to
+     * the log afterwards.
      */
     LEADER_TRANSFER("leader-transfer", "is to take over the lead"),
-    /** The master was to take over the lead, but didn't. */
+    /** The leadership transfer to the master failed. */
     LEADER_TRANSFER_FAILED("leader-transfer-failed", "doesn't take over the lead");
 
     private final String kind;
@@ -26,7 +26,7 @@ public enum MasterChange {
         this.description = description;
     }
 
-    /** The change's name in the switch log. */
+    /** The change's name in the audit log. */
     public String kind() {
         return kind;
     }

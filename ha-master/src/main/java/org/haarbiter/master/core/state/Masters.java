@@ -7,14 +7,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The quorum as the settings name it.
+ * The configured masters.
  *
  * @param self this master's name
- * @param sites where each master stands, by name; empty text where that isn't told
+ * @param sites each master's site, by name; an empty string if it is not configured
  */
 public record Masters(String self, SortedMap<String, String> sites) {
 
-    /** A master that knows of no other. */
+    /** A single master. */
     public static final Masters SINGLE = new Masters("m1", new TreeMap<>());
 
     /** Copies the sites. */
@@ -29,7 +29,10 @@ public record Masters(String self, SortedMap<String, String> sites) {
         return names;
     }
 
-    /** The masters whose testimony counts as that of another site: the masters of other sites, or all other masters if there are none. */
+    /**
+     * The masters whose liveness reports can confirm a mass failure: those in other sites, or all other masters if
+     * there are none.
+     */
     public SortedSet<String> inOtherSites() {
         String ownSite = sites.getOrDefault(self, "");
         TreeSet<String> names = new TreeSet<>(others());

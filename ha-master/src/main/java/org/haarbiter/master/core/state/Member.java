@@ -5,15 +5,15 @@ import org.haarbiter.common.model.MemberReport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member as the log has it.
+ * The replicated state of a member.
  *
  * @param name the member's name, unique in the group
- * @param site the data centre
+ * @param site the member's site
  * @param address the address at which clients and replicas reach the member; only an operator changes it
- * @param serverId the server's lasting identity
+ * @param serverId the server's persistent identity
  * @param electable whether the settings allow an automatic promotion
- * @param status the member's relation to the present primary
- * @param donor the member whose copy shall replace this member's data, until it follows again; null while no rebuild is ordered
+ * @param status the member's relation to the current primary
+ * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
  */
 public record Member(
         String name,

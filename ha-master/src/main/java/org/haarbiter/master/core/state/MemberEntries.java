@@ -14,7 +14,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** The entries that are written when a group is adopted or forgotten, and when its members come, go and are rebuilt. */
+/** The log entries for adopting and deleting groups, and for members joining, leaving and being rebuilt. */
 public final class MemberEntries {
 
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
@@ -26,11 +26,12 @@ public final class MemberEntries {
     /**
      * A group is adopted: its topology was unambiguous, or an operator named the primary.
      *
-     * @param initial the primary as it was found
+     * @param initial the primary at the time of adoption
      * @param acceptDataLoss whether an operator accepts that data on other members may be lost
-     * @param replacedEpoch the epoch of the log's outdated record of the group, which this adoption replaces; 0 if the log has none
+     * @param replacedEpoch the epoch of the log's outdated record of the group, which this adoption replaces; 0 if the
+     *     log has none
      * @param reportedEpoch the highest epoch that an agent reported; the group continues above it
-     * @param groupId the ID that the group has had so far; 0 to draw a new one
+     * @param groupId the group's existing ID; 0 to generate a new one
      */
     @LogEntry.Kind("group-adopted")
     public record GroupAdopted(
@@ -54,16 +55,19 @@ public final class MemberEntries {
         }
 
         /**
-         * The primary as it was found.
+         * The primary at the time of adoption.
          *
          * @param instance the primary's server process
-         * @param requiredAcks how many acknowledgements the primary's commits are known to have waited for
-         * @param floor the position that the primary held. It isn't known how earlier commits were acknowledged, so every later candidate
-         *     of a lossless group must hold this position
+         * @param requiredAcks how many acks the primary's commits are known to have waited for
+         * @param floor the primary's position. How earlier commits were acknowledged is unknown, so every later
+         *     candidate of a lossless group must have this position
          */
         public record InitialPrimary(String primary, String instance, int requiredAcks, String floor) {}
 
-        /** The operators' orders that outlast a recovery. A scheduled switchover may have been carried out already. */
+        /**
+         * The maintenance state that survives a recovery. A scheduled switchover is dropped, because it may already
+         * have run.
+         */
         private Group.Maintenance retainedMaintenance(Group.Maintenance before) {
             TreeMap<String, Pause> downtimes = new TreeMap<>(before.downtimes());
             downtimes.remove(initial.primary());
@@ -79,8 +83,7 @@ public final class MemberEntries {
             if ((outdated == null ? 0 : outdated.epoch()) != replacedEpoch) {
                 return state;
             }
-            // Agents and DNS servers may know the epochs of a group of this name that was forgotten, and obey no older
-            // one.
+            // Agents and DNS servers may know the epochs of a deleted group of this name, and reject older ones.
             GroupTombstone tombstone = state.tombstones().get(group);
             long epoch = Math.max(reportedEpoch, tombstone == null ? replacedEpoch : tombstone.epoch()) + 1;
             TreeMap<String, TrafficClass> classes = outdated == null
@@ -143,8 +146,8 @@ public final class MemberEntries {
     }
 
     /**
-     * An operator has announced a group whose agents haven't all reported. The group is adopted automatically once they have, with this
-     * policy. A new announcement replaces the previous one; an adopted group isn't expected any more.
+     * An operator has registered a group whose agents have not all reported. Once they have, the group is adopted
+     * automatically with this policy. A new registration replaces the previous one; adoption removes it.
      *
      * @param registered the group and its policy
      */
@@ -182,9 +185,10 @@ public final class MemberEntries {
     }
 
     /**
-     * An operator no longer expects the group, so that its agents' reports are enough again. Or an adopted group is gone for good.
+     * An operator has deleted an adopted group, or removed a registration so that adoption again depends only on the
+     * agents' reports.
      *
-     * @param epoch the adopted group's epoch; 0 for a group that is only expected
+     * @param epoch the adopted group's epoch; 0 for a group that is only registered
      */
     @LogEntry.Kind("group-deleted")
     public record GroupDeleted(String group, long epoch, String actor, String reason, long timestampMillis)
@@ -216,10 +220,10 @@ public final class MemberEntries {
     }
 
     /**
-     * Another cluster keeps the group from now on, or does so no more.
+     * Another arbiter cluster has become the group's owner, or has ceased to be.
      *
      * @param ownerCluster that cluster's name; empty if these masters may adopt the group again
-     * @param epoch the newest epoch that the group is known to have had. A later adoption goes on above it
+     * @param epoch the group's highest known epoch. A later adoption continues above it
      * @param released true if the group was adopted here, at that epoch
      */
     @LogEntry.Kind("owner-changed")
@@ -255,7 +259,7 @@ public final class MemberEntries {
         }
     }
 
-    /** A new member, or a member that was away, follows the primary from now on and may acknowledge. */
+    /** A new or out-of-sync member becomes a replica of the primary and may send acks. */
     @LogEntry.Kind("member-joined")
     public record MemberJoined(String group, long epoch, Member member, String evidence, long timestampMillis)
             implements AtEpoch {
@@ -280,7 +284,10 @@ public final class MemberEntries {
         }
     }
 
-    /** A replica's server has ended and everything it acknowledged is held by the others: it counts no more. */
+    /**
+     * A replica no longer counts as in sync, for example after its server exited. The others have everything that it
+     * acknowledged.
+     */
     @LogEntry.Kind("member-out-of-sync")
     public record MemberOutOfSync(String group, long epoch, String member, String evidence, long timestampMillis)
             implements AtEpoch {
@@ -304,9 +311,10 @@ public final class MemberEntries {
     }
 
     /**
-     * An operator has removed a member for good: the member counts no more, and nothing is expected of it.
+     * An operator has permanently removed a member.
      *
-     * @param floor the position that every later candidate must hold; it contains all that the member can have acknowledged
+     * @param floor the position that every later candidate must have; it contains everything that the member may have
+     *     acknowledged
      */
     @LogEntry.Kind("member-removed")
     public record MemberRemoved(
@@ -386,9 +394,10 @@ public final class MemberEntries {
     }
 
     /**
-     * All data of a member that is away is to be replaced by a copy of the donor's.
+     * Starts replacing all data of an out-of-sync member with the donor's.
      *
-     * @param newMember the reported details of a server that never was a member, and becomes one by this entry; null for existing members
+     * @param newMember the reported details of a server that becomes a member with this entry; null for existing
+     *     members
      */
     @LogEntry.Kind("rebuild-started")
     public record RebuildStarted(
@@ -434,8 +443,8 @@ public final class MemberEntries {
     }
 
     /**
-     * An operator has taken a replica out of service. The replica is fenced, and stops counting once it is proved that this loses
-     * nothing.
+     * An operator has taken a replica out of service. It is fenced, and is marked out of sync once that is proved to
+     * lose nothing.
      */
     @LogEntry.Kind("member-fenced")
     public record MemberFenced(
@@ -461,7 +470,7 @@ public final class MemberEntries {
         }
     }
 
-    /** A person lets a member serve again. */
+    /** An operator has returned a member to service. */
     @LogEntry.Kind("member-unfenced")
     public record MemberUnfenced(String group, String member, String actor, String reason, long timestampMillis)
             implements AtAnyEpoch {

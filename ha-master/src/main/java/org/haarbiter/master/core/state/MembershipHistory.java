@@ -5,18 +5,19 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * The facts that a group must keep about its adoption, and about the members that operators have removed. Immutable.
+ * A group's record of its adoption, and of the members that operators have removed. Immutable.
  *
  * @param groupId see {@link org.haarbiter.common.model.EpochStamp#groupId}
- * @param firstEpoch the epoch at which the group was adopted: more than 1 if a group of the same name was forgotten before
- * @param removed the removed members. A member that comes back is fenced and sealed before it joins, as if it had been away
- * @param leaseEverGranted true if some member has taken writes under a lease since the adoption. Before that the primary may take
- *     writes without a lease, and goes on when it isn't heard
- * @param revisions the newest decisions about the group
+ * @param firstEpoch the epoch at which the group was adopted; more than 1 if a group of the same name was deleted
+ *     before
+ * @param removed the removed members. One that returns is fenced and sealed before it joins, like an out-of-sync member
+ * @param leaseEverGranted true if a member has been writable under a lease since the adoption. Until then the primary
+ *     may be writable without a lease, and stays so when it becomes unreachable
+ * @param revisions the latest decisions about the group
  */
 public record MembershipHistory(
         long groupId, long firstEpoch, SortedSet<String> removed, boolean leaseEverGranted, Revisions revisions) {
-    /** The past of a group from which no member was removed. */
+    /** The history of a group from which no member was removed. */
     public static final MembershipHistory NONE = new MembershipHistory(0, 1, new TreeSet<>(), true, Revisions.NONE);
 
     /** Copies the names. */

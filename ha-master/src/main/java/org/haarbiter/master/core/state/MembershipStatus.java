@@ -1,9 +1,11 @@
 package org.haarbiter.master.core.state;
 
-/** How a member stands to its group's present primary. The primary itself is named by the group. */
+/** A member's relation to its group's current primary. The primary itself is identified by the group. */
 public enum MembershipStatus {
-    /** The member follows the primary, and counts among the replicas that may acknowledge its commits. */
+    /** The member replicates from the primary, and counts among the replicas that may acknowledge its commits. */
     IN_SYNC,
-    /** The member is kept fenced and acknowledges nothing. It rejoins once its history is known to be part of the primary's. */
+    /**
+     * The member is kept fenced and sends no acks. It rejoins once its history is known to be part of the primary's.
+     */
     OUT_OF_SYNC
 }

@@ -1,14 +1,18 @@
 package org.haarbiter.master.core.state;
 
-/** What becomes of a lossless group's writes when nobody is left to acknowledge them. */
+/** What happens to a lossless group's writes when no sync replica is left. */
 public enum NoSyncReplicaPolicy {
     /**
-     * Writes wait until a replica is back, as long as a replica may come back by itself. If every replica is there but the primary
-     * refuses its account, writes go on as with {@link #DEGRADE}. Only an operator can mend such a refusal.
+     * Writes block until a replica returns, as long as one may return automatically. If every replica is running but
+     * the primary rejects the replication account, which only an operator can fix, writes continue as with
+     * {@link #DEGRADE}.
      */
     WAIT,
-    /** Writes go on without acknowledgement. The log records that first; from then on no switch is automatic until a replica is back. */
+    /**
+     * Writes continue without acks. The log records that first; automatic failover is then disabled until a replica
+     * returns.
+     */
     DEGRADE,
-    /** Writes wait until a replica is back, whatever keeps it away. */
+    /** Writes block until a replica returns, whatever the cause. */
     BLOCK
 }

@@ -7,14 +7,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The operators' orders for a group's members that still stand, or are yet to be carried out. Immutable.
+ * The operator commands on a group that are still in effect or pending. Immutable.
  *
- * @param fenced the members that are out of service, each with its order
- * @param switchover the scheduled planned switch; null for none
+ * @param fenced the members that are out of service, each with the details of the command
+ * @param switchover the scheduled switchover; null for none
  */
 public record OperatorOverrides(
         SortedMap<String, Fenced> fenced, @Nullable Scheduled switchover) {
-    /** No orders. */
+    /** No overrides. */
     public static final OperatorOverrides NONE = new OperatorOverrides(new TreeMap<>(), null);
 
     /** Copies the members. */
@@ -22,7 +22,7 @@ public record OperatorOverrides(
         fenced = Collections.unmodifiableSortedMap(new TreeMap<>(fenced));
     }
 
-    /** An order that takes a member out of service: who gave it, why, and when by the leader's wall clock. */
+    /** Who took a member out of service, why, and when by the leader's wall clock. */
     public record Fenced(String actor, String reason, long timestampMillis) {
         public String describe() {
             return "taken out of service by " + actor + ": " + reason;
@@ -30,16 +30,19 @@ public record OperatorOverrides(
     }
 
     /**
-     * A planned switch that is scheduled for later.
+     * A scheduled switchover.
      *
-     * @param target the member that is to take over; null for the best candidate
-     * @param atMillis the time of the switch, by the wall clock of the master that leads then
+     * @param target the member to promote; null for the best candidate
+     * @param atMillis the scheduled time, by the wall clock of the leader at that time
      */
     public record Scheduled(@Nullable String target, long atMillis, String actor, String reason) {
-        /** How long after its time a scheduled switch may still be made. Then it is given up, since nobody expects it any more. */
+        /**
+         * How late a scheduled switchover may still start. After that it is cancelled, because operators no longer
+         * expect it.
+         */
         public static final long GRACE_MILLIS = 600_000;
 
-        /** How far ahead a switch may be scheduled at most. */
+        /** The maximum time by which a switchover can be scheduled ahead. */
         public static final long MAX_AHEAD_MILLIS = 366 * 86_400_000L;
 
         public String describe() {

@@ -6,34 +6,37 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The switches of a group for which a hook may still have to be run. They are part of the state, since a storm of switches
- * would push their lines out of the switch log kept beside it. Immutable.
+ * The switches of a group for which a hook may still have to be run. They are kept in the state because a mass failure
+ * would push their events out of the recent audit log. Immutable.
  *
- * @param switches the switches, oldest first; only the last can be under way. Without hooks the list is empty, except during a
- *     switch and after a planned switch that was given up before it began
- * @param outage the outage that a switch has begun and no writable primary has ended yet; null if there is none
+ * @param switches the switches, oldest first; only the last can be in progress. Without hooks the list is empty, except
+ *     during a switch and after a switchover that was aborted during its preparation
+ * @param outage the outage that a switch has started and no writable primary has ended yet; null if there is none
  */
 public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) {
     /** No switches. */
     public static final PendingHooks NONE = new PendingHooks(List.of(), null);
 
-    /** The most switches that are kept; the oldest are dropped. More pile up only if a hook was taken out of the settings. */
+    /**
+     * The maximum number of switches kept; the oldest are dropped. More accumulate only if a hook was removed from the
+     * settings.
+     */
     private static final int MAX_SWITCHES = 20;
 
     /**
      * A switch.
      *
-     * @param index the index of the log entry with which the switch, or its preparation, began
+     * @param index the index of the log entry that started the switch or its preparation
      * @param epoch the switch's epoch; during the preparation, the epoch that the switch will have
-     * @param switchover true if the switch was prepared while the primary still took writes
+     * @param switchover true if the switch was prepared while the primary was still writable
      * @param started true if the switch is past its preparation
-     * @param manual true if an operator wanted the switch at once
+     * @param manual true if an operator requested an immediate switch
      * @param from the primary that is replaced
-     * @param to the member that takes over; empty while no candidate is chosen
+     * @param to the member that is promoted; empty until a candidate is selected
      * @param actor the rule or the operator that started the switch
      * @param reason the evidence, or the operator's reason
-     * @param hookAfter true if a hook is to be run once the switch is over
-     * @param end how the switch ended; null while it is under way
+     * @param hookAfter true if the post-switch hook must run
+     * @param end how the switch ended; null while it is in progress
      */
     public record Switch(
             long index,
@@ -66,14 +69,13 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
         }
 
         /**
-         * True if the hook before this switch is due or running. That holds until a planned switch has begun, or until an unplanned
-         * switch is over.
+         * True if the pre-switch hook is due or running: until a switchover has started, or until a failover has ended.
          */
         public boolean isHookBeforeDue() {
             return end == null && !(switchover && started);
         }
 
-        /** True if the hook after this switch is due or running. */
+        /** True if the post-switch hook is due or running. */
         public boolean isHookAfterDue() {
             return end != null && hookAfter;
         }
@@ -83,8 +85,8 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
      * How a switch ended.
      *
      * @param index the index of the log entry that ended the switch
-     * @param completed true if the new primary takes writes; false if the switch was given up
-     * @param reason the last step's sentence
+     * @param completed true if the new primary is writable; false if the switch was aborted
+     * @param reason the message of the last step
      */
     public record End(long index, boolean completed, String reason) {}
 
@@ -93,15 +95,15 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
         switches = List.copyOf(switches);
     }
 
-    /** The switch that is under way; null if there is none. */
+    /** The switch in progress; null if there is none. */
     public @Nullable Switch inProgress() {
         Switch last = switches.isEmpty() ? null : switches.get(switches.size() - 1);
         return last == null || last.end() != null ? null : last;
     }
 
     /**
-     * Adds a switch that begins, or whose preparation begins. A switch that was under way is dropped without an end: the new switch
-     * has hooks of its own.
+     * Adds a switch that starts, or whose preparation starts. A switch in progress is dropped without an end, because
+     * the new one has its own hooks.
      */
     PendingHooks with(Switch next) {
         List<Switch> retained = new ArrayList<>(switches);
@@ -110,7 +112,7 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
         return new PendingHooks(retained.subList(Math.max(0, retained.size() - MAX_SWITCHES), retained.size()), outage);
     }
 
-    /** Begins the prepared switch, or the given switch if none was prepared. */
+    /** Starts the prepared switch, or the given switch if none was prepared. */
     PendingHooks withStarted(Switch unprepared) {
         Switch active = inProgress();
         boolean prepared = active != null && active.switchover() && !active.started() && unprepared.switchover();
@@ -125,22 +127,22 @@ public record PendingHooks(List<Switch> switches, @Nullable WriteOutage outage) 
         return map(item -> item.end() == null ? item.to(candidate) : item);
     }
 
-    /** Ends the switch that is under way. The switch is kept for as long as a hook may have to be run for it. */
+    /** Ends the switch in progress. It is kept as long as a hook may have to be run for it. */
     PendingHooks withEnded(End end) {
         if (inProgress() == null) {
             return this;
         }
         List<Switch> retained = new ArrayList<>(
                 map(item -> item.end() == null ? item.withEnd(end) : item).switches());
-        // The hook before a preparation may end after it, and what it did may have to be undone.
+        // The pre-switch hook may finish after an aborted preparation, and its effects may have to be undone.
         retained.removeIf(item -> !item.hookAfter() && (item.started() || end.completed()));
         return new PendingHooks(retained, outage);
     }
 
     /**
-     * Records that a hook has been run.
+     * Records that a hook has finished.
      *
-     * @param index the index of the log entry that made the hook due
+     * @param index the index of the log entry that triggered the hook
      */
     PendingHooks withHookFinished(long index) {
         List<Switch> remaining = new ArrayList<>(switches);

@@ -2,50 +2,50 @@ package org.haarbiter.master.core.state;
 
 import org.jspecify.annotations.Nullable;
 
-/** The phase of a group between two steady states. Each phase is in the log before its effect is asked for. */
+/** The switch phase of a group. Each phase is committed to the log before agents are told to act on it. */
 public sealed interface Phase {
 
-    /** No switch is under way. */
+    /** No switch is in progress. */
     record Steady() implements Phase {}
 
     /**
-     * A drill: the primary's server is to be killed. Everything else is as in {@link Steady}, since the drill is to prove the rules
-     * that replace a lost primary.
+     * A drill is killing the primary's server. Otherwise the same as {@link Steady}, because the drill tests the normal
+     * failover rules.
      */
     record Drilling() implements Phase {}
 
     /**
-     * The old primary is being fenced and the replicas sealed; the candidate is chosen from their final positions.
+     * The old primary is being fenced and the replicas sealed; the candidate is selected from their final positions.
      *
-     * @param trigger what set the switch off
-     * @param target the only member that may be chosen; null for the best
-     * @param acceptDataLoss a person has said that acknowledged writes may be lost
+     * @param trigger the cause of the switch
+     * @param target the only member that may be selected; null for the best candidate
+     * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      */
     record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss) implements Phase {}
 
     /**
-     * A planned switch is being prepared, while the primary still takes writes. The candidate catches up, and another replica
-     * already follows it, so that the candidate's first commits don't wait for a replica.
+     * A switchover is being prepared while the primary is still writable. The candidate catches up, and another replica
+     * is repointed to it, so that the candidate's first commits do not wait for a replica to attach.
      *
-     * @param candidate the only member that may be chosen
-     * @param repointedReplica the replica that goes over to the candidate; null if the primary can't spare a replica
-     * @param actor who asked for the switch
-     * @param reason why the switch was asked for
+     * @param candidate the only member that may be selected
+     * @param repointedReplica the replica that is repointed to the candidate; null if the primary cannot spare one
+     * @param actor who requested the switchover
+     * @param reason why the switchover was requested
      * @param drill true if the switchover is a drill
      */
     record Preparing(String candidate, @Nullable String repointedReplica, String actor, String reason, boolean drill)
             implements Phase {}
 
     /**
-     * A planned switch: the primary refuses new writes and still feeds its replicas, until one has everything.
+     * In a switchover, the primary rejects new writes and keeps replicating until the candidate has all transactions.
      *
-     * @param candidate the only member that may be chosen
-     * @param repointedReplica the replica that follows the candidate already; null where none does
+     * @param candidate the only member that may be selected
+     * @param repointedReplica the replica that already replicates from the candidate; null if there is none
      */
     record Draining(String candidate, @Nullable String repointedReplica) implements Phase {}
 
     /**
-     * The group's primary is to open writes under the group's epoch and hasn't said yet that it did.
+     * The primary must enable writes at the group's epoch, and has not yet reported that it has.
      *
      * @param targetPosition the position it must have applied first
      */

@@ -5,17 +5,17 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A group's policy: what the group promises, and what it gives up first.
+ * A group's policy: its guarantees and trade-offs.
  *
  * @param durability the durability of acknowledged writes
- * @param maxLagMillis with {@link Durability#BOUNDED}: a candidate may lack the writes of this many ms before the primary was
- *     last heard; 0 for no limit
- * @param maxLagTransactions with {@link Durability#BOUNDED}: how many transactions a candidate may lack of those that the
- *     primary was heard to have. For Redis, bytes of the replication stream. 0 for no limit
- * @param onNoSyncReplica whether writes wait when no replica is left to acknowledge them, which {@link Durability#LOSSLESS}
- *     groups require. For Redis with {@link Durability#BOUNDED}: whether writes are refused when no replica is attached
- * @param priority the order in which groups switch when many must: from 1 (first) to 9 (last)
- * @param drills what may be done to the group to prove that it can switch
+ * @param maxLagMillis with {@link Durability#BOUNDED}: a candidate may be missing this many ms of the primary's last
+ *     writes; 0 for no limit
+ * @param maxLagTransactions with {@link Durability#BOUNDED}: how many of the primary's reported transactions a
+ *     candidate may be missing. For Redis, bytes of the replication stream. 0 for no limit
+ * @param onNoSyncReplica with {@link Durability#LOSSLESS}: whether writes block when no sync replica is left. For Redis
+ *     with {@link Durability#BOUNDED}: whether writes are rejected when no replica is attached
+ * @param priority the order in which queued groups switch, from 1 (first) to 9 (last)
+ * @param drills the drills that the group allows
  */
 public record Policy(
         Durability durability,
@@ -25,16 +25,16 @@ public record Policy(
         int priority,
         DrillPolicy drills) {
 
-    /** The priority of a group for which nobody has set one. */
+    /** The priority of a group that has none configured. */
     public static final int DEFAULT_PRIORITY = 5;
 
     private static final int LOWEST_PRIORITY = 9;
 
-    /** The policy that loses no writes, and waits instead. */
+    /** The policy that blocks writes rather than lose them. */
     public static final Policy LOSSLESS =
             new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, DEFAULT_PRIORITY);
 
-    /** The policy that loses the newest writes rather than wait. */
+    /** The policy that loses the latest writes rather than block. */
     public static final Policy AVAILABLE =
             new Policy(Durability.AVAILABLE, 0, 0, NoSyncReplicaPolicy.WAIT, DEFAULT_PRIORITY);
 
@@ -48,7 +48,7 @@ public record Policy(
         this(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, DrillPolicy.NONE);
     }
 
-    /** The reason why these values are no valid policy; null if they are valid. */
+    /** The reason why these values are not a valid policy; null if they are valid. */
     public static @Nullable String problem(
             Durability durability, long maxLagMillis, long maxLagTransactions, long priority) {
         if (priority < 1 || priority > LOWEST_PRIORITY) {
@@ -64,7 +64,7 @@ public record Policy(
                 : null;
     }
 
-    /** Refuses a policy without meaning. */
+    /** Rejects an invalid policy. */
     public Policy {
         String problem = problem(durability, maxLagMillis, maxLagTransactions, priority);
         if (problem != null) {

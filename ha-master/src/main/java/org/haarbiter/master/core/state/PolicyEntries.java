@@ -9,7 +9,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** The log entries about what a group promises: its policy, its acknowledgements, and the peers that can extend its primary's lease. */
+/** The log entries about a group's guarantees: its policy, its required acks, and its primary's lease peers. */
 public final class PolicyEntries {
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
     sealed interface AtEpoch extends LogEntry.AtEpoch {}
@@ -17,8 +17,8 @@ public final class PolicyEntries {
     private PolicyEntries() {}
 
     /**
-     * The number of acknowledgements that commits wait for has changed. A higher number is in force already; a lower number applies
-     * from this entry on.
+     * The number of required acks has changed. A higher number is already in effect; a lower one applies from this
+     * entry on.
      */
     @LogEntry.Kind("required-acks-changed")
     public record RequiredAcksChanged(String group, long epoch, int requiredAcks, String evidence, long timestampMillis)
@@ -44,8 +44,8 @@ public final class PolicyEntries {
     }
 
     /**
-     * No replica is left to acknowledge, and commits go on without acknowledgement. From here on a failover may lose writes, so no
-     * failover is automatic until the log says again that commits wait.
+     * No sync replica is left, and commits continue without acks. A failover may now lose writes, so automatic failover
+     * is disabled until the log records that commits wait again.
      */
     @LogEntry.Kind("degraded")
     public record Degraded(String group, long epoch, String evidence, long timestampMillis) implements AtEpoch {
@@ -73,8 +73,9 @@ public final class PolicyEntries {
     }
 
     /**
-     * Begins or ends the period in which acknowledged writes may exist only on the primary and outside the group. It applies in any
-     * phase, since a primary also takes writes before a switchover drains it and before a failover is complete.
+     * Starts or ends the period in which acknowledged writes may exist only on the primary and outside the group. It
+     * applies in any phase, because a primary also accepts writes before a switchover drains it and before a failover
+     * is complete.
      *
      * @param clients see {@link Group.PrimaryTerm#unmanagedAcks}; empty to end the period
      */
@@ -93,7 +94,7 @@ public final class PolicyEntries {
         }
     }
 
-    /** A person has changed what the group promises. */
+    /** An operator has changed the group's policy. */
     @LogEntry.Kind("policy-changed")
     public record PolicyChanged(
             String group, long epoch, Policy policy, String actor, String reason, long timestampMillis)
@@ -119,8 +120,8 @@ public final class PolicyEntries {
     }
 
     /**
-     * The primary's agent has all these members in its list of peers. It may go on without masters only while all of them grant it
-     * a lease.
+     * The primary's agent has all these members in its peer list. Without masters, the primary stays writable only
+     * while all of them grant it a lease.
      */
     @LogEntry.Kind("peers-changed")
     public record PeersChanged(String group, long epoch, SortedSet<String> peers, long timestampMillis)

@@ -8,17 +8,17 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.PositionKind;
 
 /**
- * A group that an operator has announced before its agents report. The group is adopted automatically only once all its agents
- * report, and gets this policy. Immutable.
+ * A group that an operator has registered before its agents report. It is adopted automatically, with this policy, only
+ * once all its agents report. Immutable.
  *
  * @param group the group's name
- * @param engine the engine that its agents must report; only compared as a word
+ * @param engine the engine that its agents must report; only compared as a string
  * @param positionKind how its positions compare
- * @param policy the policy that the group gets when it is adopted
+ * @param policy the policy that the group gets on adoption
  * @param members the addresses of all its servers, never empty
- * @param actor the operator who announced the group
+ * @param actor the operator who registered the group
  * @param reason the operator's reason
- * @param timestampMillis the time of the announcement; a label
+ * @param timestampMillis the time of the registration; for display only
  */
 public record RegisteredGroup(
         String group,

@@ -15,7 +15,7 @@ public record Revisions(long newest, List<Long> tokens) {
     /** No decision yet. */
     public static final Revisions NONE = new Revisions(0, List.of());
 
-    /** A failover and the return of the old primary take about five decisions. */
+    /** A failover and the rejoin of the old primary take about five decisions. */
     private static final int MAX_TOKENS = 64;
 
     /** Copies the tokens. */
@@ -41,7 +41,7 @@ public record Revisions(long newest, List<Long> tokens) {
         return tokens.isEmpty() ? 0 : tokens.get(tokens.size() - 1);
     }
 
-    /** True if the stamp is of one of these decisions, or too old to tell. */
+    /** True if the stamp belongs to one of these decisions, or is too old to check. */
     boolean includes(EpochStamp stamp) {
         long age = newest - stamp.revision();
         return age >= 0 && (age >= tokens.size() || tokens.get(tokens.size() - 1 - (int) age) == stamp.token());

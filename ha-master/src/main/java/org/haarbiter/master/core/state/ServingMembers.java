@@ -9,12 +9,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The members of a group that clients may be sent to, and their hosts, as a leader last found them. With this in the log, a
- * group's names follow from the log alone, on every master. Immutable.
+ * The members of a group that clients may be sent to, and their hosts, as last determined by a leader. They are logged
+ * so that every master derives a group's DNS records from the log alone. Immutable.
  *
- * @param healthy the members that answer, let clients in and keep up with the primary
- * @param hosts for each member that is a cluster, the hosts at which its nodes serve clients. Other members serve at their
- *     own address
+ * @param healthy the members that respond, accept clients and keep up with the primary
+ * @param hosts for each clustered member, the hosts at which its nodes serve clients. Other members serve at their own
+ *     address
  */
 public record ServingMembers(SortedSet<String> healthy, SortedMap<String, SortedSet<String>> hosts) {
 
@@ -27,7 +27,7 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
         hosts = Collections.unmodifiableSortedMap(copies);
     }
 
-    /** The state before a leader has judged the members: all count as well, since no member is left out on a guess. */
+    /** The initial state: all members count as healthy, so that none is excluded without evidence. */
     public static ServingMembers ofAll(SortedSet<String> members) {
         return new ServingMembers(members, new TreeMap<>());
     }
@@ -41,7 +41,7 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
         return new ServingMembers(remaining, remainingHosts);
     }
 
-    /** True if some member is well now that wasn't well before. */
+    /** True if any member has become healthy since the earlier state. */
     public boolean hasRejoinedSince(ServingMembers before) {
         return !before.healthy.containsAll(healthy);
     }

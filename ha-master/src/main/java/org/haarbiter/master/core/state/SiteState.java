@@ -4,16 +4,16 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The operators' orders for a data centre as a whole. Immutable.
+ * The pause and evacuation state of a site. Immutable.
  *
- * @param pause the pause of the groups whose primary is in this data centre; null for none
- * @param evacuation the order to move its primaries elsewhere; null for none
+ * @param pause the pause of the groups whose primary is in this site; null for none
+ * @param evacuation the site's evacuation; null for none
  */
 public record SiteState(@Nullable Pause pause, @Nullable Evacuation evacuation) {
-    /** A site without any orders. */
+    /** A site that is neither paused nor evacuated. */
     public static final SiteState DEFAULT = new SiteState(null, null);
 
-    /** True if no member in this site is to become a primary while there is another candidate. */
+    /** True if members in this site are promoted only when there is no other candidate. */
     public boolean isAvoided() {
         return evacuation != null && evacuation.stage().avoidsSite();
     }

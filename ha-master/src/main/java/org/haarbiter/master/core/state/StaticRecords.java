@@ -5,17 +5,18 @@ import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records of one name and type that an operator has put into the arbiter's zone, beside the groups' own records. Immutable.
+ * Records of one name and type that an operator has added to the arbiter's zone, in addition to the groups' records.
+ * Immutable.
  *
  * @param name the records' name, relative to the zone
  * @param type {@code A}, {@code AAAA}, {@code CNAME}, {@code SRV} or {@code TXT}
  * @param region the region whose clients get these records; empty for every region that has no records of its own
- * @param ttlSeconds how long resolvers may keep the records, 0 or more
- * @param values the records' data, in the form of a zone file; empty if the records are removed
+ * @param ttlSeconds the TTL of the records, 0 or more
+ * @param values the record data in zone file format; empty if the records are removed
  */
 public record StaticRecords(String name, String type, String region, int ttlSeconds, List<String> values) {
 
-    /** The maximum number of names and types that the log keeps. */
+    /** The maximum number of record sets in the state. */
     public static final int MAX_RECORD_SETS = 10_000;
 
     private static final String CNAME = "CNAME";
@@ -30,7 +31,7 @@ public record StaticRecords(String name, String type, String region, int ttlSeco
         return name + " " + type + (region.isEmpty() ? "" : " " + region);
     }
 
-    /** The reason why these records can't stand beside the present records; null if they can. */
+    /** The reason why these records conflict with the existing ones; null if they do not. */
     @Nullable
     public String conflictWith(SortedMap<String, StaticRecords> existing) {
         if (values.isEmpty()) {

@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** The log entries on the way from one primary to the next. */
+/** The log entries of failovers and switchovers. */
 public final class SwitchEntries {
 
     /** The entries of this file that are an {@link LogEntry.AtEpoch}. */
@@ -22,7 +22,7 @@ public final class SwitchEntries {
     /** The entries of this file that are an {@link LogEntry.AtAnyEpoch}. */
     sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
 
-    /** An operator has scheduled a planned switch for later. */
+    /** An operator has scheduled a switchover. */
     @LogEntry.Kind("switchover-scheduled")
     public record SwitchoverScheduled(String group, OperatorOverrides.Scheduled schedule, long timestampMillis)
             implements AtAnyEpoch {
@@ -46,9 +46,9 @@ public final class SwitchEntries {
     }
 
     /**
-     * A scheduled switch is cancelled.
+     * A scheduled switchover is cancelled.
      *
-     * @param atMillis the time for which the switch was scheduled; a switch scheduled for another time isn't affected
+     * @param atMillis the scheduled time; a switchover that is scheduled for another time is not affected
      */
     @LogEntry.Kind("switchover-unscheduled")
     public record SwitchoverUnscheduled(String group, long atMillis, String actor, String reason, long timestampMillis)
@@ -75,9 +75,9 @@ public final class SwitchEntries {
     }
 
     /**
-     * A person wants a planned switch. The primary writes on under its epoch while the candidate catches up.
+     * Starts the preparation of a switchover. The primary stays writable at its epoch while the candidate catches up.
      *
-     * @param repointedReplica the replica that goes over to the candidate beforehand; null for none
+     * @param repointedReplica the replica that is repointed to the candidate beforehand; null for none
      * @param drill true if the switchover is a drill
      */
     @LogEntry.Kind("preparation-started")
@@ -111,7 +111,7 @@ public final class SwitchEntries {
             }
             OperatorOverrides.Scheduled scheduled =
                     current.maintenance().overrides().switchover();
-            // It is made now; one that is to come stays.
+            // Clear a schedule that is due; keep one that is in the future.
             OperatorOverrides overrides = scheduled != null && scheduled.atMillis() <= timestampMillis
                     ? current.maintenance().overrides().withSwitchover(null)
                     : current.maintenance().overrides();
@@ -125,7 +125,7 @@ public final class SwitchEntries {
         }
     }
 
-    /** A planned switch is given up before the primary was drained. */
+    /** A switchover is aborted before the primary was drained. */
     @LogEntry.Kind("preparation-aborted")
     public record PreparationAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override
@@ -143,7 +143,7 @@ public final class SwitchEntries {
         }
     }
 
-    /** A person wants to see that the group survives the death of its primary's server. */
+    /** An operator has started a drill that kills the primary's server. */
     @LogEntry.Kind("drill-started")
     public record DrillStarted(String group, long epoch, String actor, String reason, long timestampMillis)
             implements AtEpoch {
@@ -187,18 +187,19 @@ public final class SwitchEntries {
     }
 
     /**
-     * A switch begins: the epoch grows, the old primary is to be fenced (or drained, when planned) and the replicas sealed.
+     * Starts a switch and increments the epoch. A failover fences the old primary and seals the replicas; a switchover
+     * drains the primary.
      *
-     * @param baseEpoch the epoch at which the switch was decided; the new epoch is one more
+     * @param baseEpoch the epoch at which the switch was decided; the new epoch is one higher
      * @param switchover drain the primary instead of sealing the replicas
-     * @param target the only member that may be chosen; null for the best candidate, but never null when planned
-     * @param repointedReplica when planned, the replica that follows the candidate already; null for none
+     * @param target the only member that may be selected; null for the best candidate, but never null in a switchover
+     * @param repointedReplica in a switchover, the replica that already replicates from the candidate; null for none
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
-     * @param failoverCount the number of the group's automatic failovers in a row, this one included; 0 if this switch is no such
-     *     failover
+     * @param failoverCount the number of the group's consecutive automatic failovers, including this one; 0 if this
+     *     switch is not one
      * @param detection how long the primary had served no writes; ignored if this switch supersedes another
      * @param hookAfter true if a hook must run after the switch, even if another leader completes the switch
-     * @param evidence the facts that were seen; for the audit log only
+     * @param evidence the observed state; for the audit log only
      */
     @LogEntry.Kind("switch-started")
     public record SwitchStarted(
@@ -256,7 +257,7 @@ public final class SwitchEntries {
             }
             WriteOutage outage = outage(current);
             details.putAll(outage.details());
-            // A drill is no sign of a fault, and must not make the next failover wait.
+            // A drill does not indicate a fault, and must not start a cooldown.
             boolean countsAsFailover = trigger.isFailover() && !(current.phase() instanceof Phase.Drilling);
             ConsecutiveFailovers consecutiveFailovers = countsAsFailover
                     ? new ConsecutiveFailovers(failoverCount, timestampMillis)
@@ -289,7 +290,8 @@ public final class SwitchEntries {
             if (ongoing != null) {
                 return ongoing.continuedAt(timestampMillis);
             }
-            // An operator's failover during a drill is no part of it, nor is a failure during a drill's preparation.
+            // An operator's failover during a drill is not part of the drill, nor is a failure during a drill's
+            // preparation.
             boolean drill = switchover
                     ? current.phase() instanceof Phase.Preparing preparing && preparing.drill()
                     : current.phase() instanceof Phase.Drilling && trigger != Trigger.MANUAL;
@@ -298,15 +300,15 @@ public final class SwitchEntries {
     }
 
     /**
-     * The next primary is chosen. From here on only this candidate may get a lease.
+     * The next primary is selected. From here on only this candidate may get a lease.
      *
-     * @param instance the candidate's server process; no other process may open under this epoch
+     * @param instance the candidate's server process; no other process may become writable at this epoch
      * @param writerId the candidate's server ID, as it appears in the transactions that it writes; empty if unknown
-     * @param targetPosition the position that the candidate must have applied before it opens
-     * @param compatible the members whose whole history is part of the candidate's. Every other follower is away from here on, since
-     *     its extra writes would silently part its history from the new primary's
+     * @param targetPosition the position that the candidate must apply before it becomes writable
+     * @param compatible the members whose entire history is part of the candidate's. Every other replica is marked out
+     *     of sync, because its extra writes would make it diverge silently from the new primary
      * @param proof why no acknowledged write is lost, or a statement that some may be lost
-     * @param evidence the facts that were seen; for the audit log only
+     * @param evidence the observed state; for the audit log only
      */
     @LogEntry.Kind("candidate-selected")
     public record CandidateSelected(
@@ -340,7 +342,7 @@ public final class SwitchEntries {
                 return state;
             }
             Group next = current;
-            // Of whom isn't known to hold only what the candidate holds, the history may have parted from here on.
+            // Any member that is not known to be compatible with the candidate may have diverged.
             TreeSet<String> diverged = new TreeSet<>(current.members().keySet());
             diverged.removeAll(compatible);
             diverged.remove(candidate);
@@ -358,8 +360,8 @@ public final class SwitchEntries {
             next = next.withPrimary(
                             candidate, instance, current.requiredAcks(), floor, new Phase.Promoting(targetPosition))
                     .withWriterHistory(current.history().writerHistory().withCandidate(writerId, diverged));
-            // The new primary has no list yet. Under this epoch it can't go on without masters until the log says that
-            // it has.
+            // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
+            // one.
             next = next.withRequiredAcks(next.initialAcks())
                     .withPeers(new TreeSet<>())
                     .withPendingHooks(next.pendingHooks().withCandidate(candidate));
@@ -382,15 +384,15 @@ public final class SwitchEntries {
     }
 
     /**
-     * The new primary has opened writes.
+     * The new primary is writable.
      *
-     * @param durations durations of the phases as the leader saw them, names ending in {@code _micros}
+     * @param durations the phase durations as measured by the leader, with keys ending in {@code _micros}
      * @param timestampMillis when the leader learned that the primary is writable; the end of the {@link WriteOutage}
      */
     @LogEntry.Kind("switch-completed")
     public record SwitchCompleted(String group, long epoch, SortedMap<String, String> durations, long timestampMillis)
             implements AtEpoch {
-        /** Copies the times. */
+        /** Copies the durations. */
         public SwitchCompleted {
             durations = Collections.unmodifiableSortedMap(new TreeMap<>(durations));
         }
@@ -417,7 +419,7 @@ public final class SwitchEntries {
         }
     }
 
-    /** A planned switch is given up; the primary opens again, under the new epoch. */
+    /** A switchover is aborted; the primary becomes writable again at the new epoch. */
     @LogEntry.Kind("switch-aborted")
     public record SwitchAborted(String group, long epoch, String cause, long timestampMillis) implements AtEpoch {
         @Override

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** The lines of the switch log that make up a switch. Reports and metrics read these; all other lines are for people only. */
+/** The audit events that make up a switch. Reports and metrics read these; all other events are informational. */
 public enum SwitchStep {
     GROUP_ADOPTED,
     SWITCH_STARTED,
@@ -19,7 +19,7 @@ public enum SwitchStep {
         return kind;
     }
 
-    /** The step that a line tells of; null for any other line. */
+    /** The step that an event records; null for any other event. */
     public static @Nullable SwitchStep of(AuditEvent event) {
         for (SwitchStep step : values()) {
             if (step.kind.equals(event.kind())) {

@@ -6,44 +6,48 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Clients of a group that have a DNS name of their own, beside the group's write and read names, and a rule for which members it
- * leads to. Immutable.
+ * A class of a group's clients with its own DNS name, in addition to the group's write and read names, and a rule for
+ * which members the name resolves to. Immutable.
  *
- * @param target which members the name leads to
+ * @param target which members the name resolves to
  * @param pinnedMembers with {@link Target#MEMBERS}, the members; empty otherwise
- * @param fallback with {@link Target#MEMBERS}, where the name leads while none of them is well; {@link Fallback#NONE} otherwise
+ * @param fallback with {@link Target#MEMBERS}, what the name resolves to while none of them is healthy;
+ *     {@link Fallback#NONE} otherwise
  */
 public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallback fallback) {
 
-    /** The maximum number of classes in a group, including removed classes whose names are still in the DNS. */
+    /** The maximum number of classes in a group, including removed classes that still have DNS records. */
     public static final int MAX_PER_GROUP = 16;
 
-    /** Marks a removed class, whose name must not exist. The class is forgotten once no DNS server shows its name. */
+    /**
+     * Marks a removed class, whose name must not exist. The class is deleted once its records are gone from every DNS
+     * server.
+     */
     public static final TrafficClass REMOVED = new TrafficClass(Target.NONE, new TreeSet<>(), Fallback.NONE);
 
-    /** Which members a name leads to. */
+    /** Which members a name resolves to. */
     public enum Target {
-        /** The member that takes writes. */
+        /** The primary. */
         PRIMARY,
-        /** The healthy replicas to which no class is pinned; the primary where there is none. */
+        /** The healthy replicas to which no class is pinned; the primary if there are none. */
         REPLICAS,
-        /** The pinned members. No other name leads to them. */
+        /** The pinned members. No other name resolves to them. */
         MEMBERS,
         /** No member: the name must not exist. */
         NONE
     }
 
-    /** Where a pinned name leads while none of its members is well. */
+    /** What a pinned name resolves to while none of its members is healthy. */
     public enum Fallback {
-        /** The name stays on its members: its clients wait, and hurt no other clients. */
+        /** The name stays on its members, so its clients wait and do not affect other clients. */
         NONE,
-        /** The name leads to the healthy replicas to which no class is pinned. If there is none, it stays on its members. */
+        /** The healthy replicas to which no class is pinned. If there are none, the name stays on its members. */
         REPLICAS,
-        /** The name leads to the healthy replicas to which no class is pinned. If there is none, it leads to the primary. */
+        /** The healthy replicas to which no class is pinned. If there are none, the primary. */
         ANY
     }
 
-    /** Copies the members. Refuses a rule without meaning. */
+    /** Copies the members. Rejects an invalid rule. */
     public TrafficClass {
         pinnedMembers = Collections.unmodifiableSortedSet(new TreeSet<>(pinnedMembers));
         String problem = problem(target, pinnedMembers, fallback);
@@ -52,7 +56,7 @@ public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallb
         }
     }
 
-    /** Why a class can't have this rule; null where it can. */
+    /** The reason why this rule is invalid; null if it is valid. */
     public static @Nullable String problem(Target target, SortedSet<String> pinnedMembers, Fallback fallback) {
         if (target == Target.MEMBERS) {
             return pinnedMembers.isEmpty() ? "a pinned name needs a member at least" : null;

@@ -2,26 +2,29 @@ package org.haarbiter.master.core.state;
 
 /** The cause of a switch. */
 public enum Trigger {
-    /** The primary's process has ended. */
+    /** The primary's process has exited. */
     PRIMARY_DEAD,
-    /** The primary was restarted since it opened, and came up fenced. */
+    /** The primary was restarted after it became writable, and started fenced. */
     PRIMARY_RESTARTED,
-    /** The primary's process lives and answers nothing. */
+    /** The primary's process is alive but does not respond. */
     PRIMARY_HUNG,
-    /** The primary's log was reset while it took writes. */
+    /** The primary's log was reset while it was writable. */
     PRIMARY_RESET,
-    /** Nothing is heard of the primary, neither by the masters nor by its replicas. */
+    /** The primary is unreachable from both the masters and its replicas. */
     PRIMARY_UNREACHABLE,
     /** The primary is healthy, but its commits wait because no replica can connect to it. */
     PRIMARY_ISOLATED,
-    /** The chosen candidate was lost before it opened. */
+    /** The selected candidate failed before it became writable. */
     CANDIDATE_LOST,
-    /** The primary of a planned switch was lost while it was drained. */
+    /** The primary failed while it was drained for a switchover. */
     DRAIN_LOST,
-    /** An operator asked for the switch. */
+    /** An operator requested the switch. */
     MANUAL;
 
-    /** True if another member takes over from a lost primary. A restart doesn't count, nor does a second candidate for the same loss. */
+    /**
+     * True if another member takes over from a failed primary. A restart does not count, nor does a second candidate
+     * for the same failure.
+     */
     public boolean isFailover() {
         return this == PRIMARY_DEAD
                 || this == PRIMARY_HUNG

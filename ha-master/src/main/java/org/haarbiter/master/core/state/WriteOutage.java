@@ -6,13 +6,14 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time for which a group serves no writes because of a switch. It is part of the group's state from the start of the switch until
- * a primary is writable, so it survives a leader change and a restart. A switch that supersedes another continues its outage.
+ * The time for which a group serves no writes because of a switch. It is part of the group's state from the start of
+ * the switch until a primary is writable, so it survives a leader change and a restart. A switch that supersedes
+ * another continues its outage.
  *
  * @param switchover true for the write pause of a switchover
  * @param drill true if a drill caused the outage
- * @param detection the part before the first switch began; {@link Detection#NONE} if planned
- * @param switchedAtMillis when the first switch began, by the wall clock of the leader at that time
+ * @param detection the part before the first switch started; {@link Detection#NONE} for a switchover
+ * @param switchedAtMillis when the first switch started, by the wall clock of the leader at that time
  */
 public record WriteOutage(boolean switchover, boolean drill, Detection detection, long switchedAtMillis) {
     private static final String SWITCHOVER = "outage_switchover";

@@ -8,18 +8,18 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * The servers from which a group's history can have come. The next primary needn't hold a transaction that can't have been promised
- * to any client. The member that took writes last is a candidate until another member has taken writes.
+ * The servers that may have written a group's history. The next primary does not need transactions that cannot have
+ * been confirmed to a client. The last writable member remains a candidate until another member has been writable.
  *
- * @param writers the lasting identities of the servers that may have taken writes since the group was last known to be open, in
- *     their order. An empty identity means an unknown server; then every transaction counts as promised
- * @param lastWritable the member that was last known to take writes; empty if it isn't known
- * @param diverged the members that a switch left behind: their history may have parted from the group's. The history of other members
- *     that are away hasn't parted
+ * @param writers the persistent IDs of the servers that may have accepted writes since the group was last known to be
+ *     writable, in order. An empty ID means an unknown server; every transaction then counts as confirmed
+ * @param lastWritable the member that was last known to be writable; empty if unknown
+ * @param diverged the members that missed a switch and may have errant transactions. Other out-of-sync members have not
+ *     diverged
  */
 public record WriterHistory(List<String> writers, String lastWritable, SortedSet<String> diverged) {
 
-    /** A lineage whose writers are unknown, so that every transaction counts as promised. */
+    /** A history with unknown writers, in which every transaction counts as confirmed. */
     public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", Collections.emptySortedSet());
 
     /** Copies the collections. */
@@ -28,7 +28,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
         diverged = Collections.unmodifiableSortedSet(new TreeSet<>(diverged));
     }
 
-    /** The lineage of a newly adopted group. The history of members that don't follow may have parted from the group's long ago. */
+    /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
     static WriterHistory ofAdoption(SortedMap<String, Member> members, String primary) {
         TreeSet<String> diverged = new TreeSet<>();
         String writer = "";
@@ -42,17 +42,20 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
         return new WriterHistory(List.of(writer), primary, diverged);
     }
 
-    /** The lineage once the newest writer is known to take writes. No other server has taken any since that writer was chosen. */
+    /**
+     * The history once the latest writer is known to be writable. No other server has accepted writes since it was
+     * selected.
+     */
     WriterHistory withActiveWriter(String member) {
         return new WriterHistory(newestWriter(), member, diverged);
     }
 
-    /** The last of {@link #writers}, where there is one. */
+    /** The last of the {@link #writers}, if there is one. */
     List<String> newestWriter() {
         return writers.subList(Math.max(0, writers.size() - 1), writers.size());
     }
 
-    /** The lineage once another server may take writes. */
+    /** The history once another server may accept writes. */
     WriterHistory withCandidate(String writer, SortedSet<String> newDiverged) {
         List<String> all = new ArrayList<>(writers);
         all.remove(writer);
@@ -66,7 +69,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
         return new WriterHistory(writers, lastWritable, remaining);
     }
 
-    /** True if all writers are known. Transactions that other servers wrote were then promised to no client. */
+    /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */
     public boolean isKnown() {
         return !writers.isEmpty() && !writers.contains("");
     }
