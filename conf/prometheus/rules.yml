@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: "No master leads, or two say so"
           description: "{{ $value }} masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
-          runbook_url: "docs/troubleshooting.md#no-master-answers"
+          runbook_url: "docs/troubleshooting.md#no-master-is-reachable"
       - alert: ArbiterMasterDown
         expr: up{job="ha-master"} == 0
         for: 30s
@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $labels.group }} has no primary that takes writes"
           description: "The leader hears of no primary of {{ $labels.group }} that is open for writes. Ask 'hactl why {{ $labels.group }}'."
-          runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
+          runbook_url: "docs/troubleshooting.md#no-writable-primary"
       - alert: ArbiterSwitchStuck
         expr: max(ha_groups{state="switching"}) > 0
         for: 1m
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: "A switch gets nowhere"
           description: "{{ $value }} group(s) have been switching for a minute. Ask 'hactl status', then 'hactl why GROUP'."
-          runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
+          runbook_url: "docs/troubleshooting.md#no-writable-primary"
       - alert: ArbiterGroupSwitched
         expr: max by (group) (changes(ha_group_epoch[5m])) > 0
         labels: {severity: info}
@@ -162,7 +162,7 @@ groups:
         annotations:
           summary: "Agent {{ $labels.instance }} reaches {{ $value }} master(s)"
           description: "Fewer than two: with none, its server is fenced when its permission ends."
-          runbook_url: "docs/troubleshooting.md#two-sites-dont-hear-each-other-a-third-hears-both"
+          runbook_url: "docs/troubleshooting.md#partial-network-partition"
       - alert: ArbiterHeartbeatsRejected
         expr: increase(ha_heartbeats_rejected_total[1m]) > 0
         labels: {severity: warning}
@@ -176,7 +176,7 @@ groups:
         annotations:
           summary: "Master {{ $labels.instance }} can't keep up with its agents"
           description: "It drops heartbeats: its machine is too small or too busy."
-          runbook_url: "docs/troubleshooting.md#a-master-cant-keep-up"
+          runbook_url: "docs/troubleshooting.md#overloaded-master"
       - alert: ArbiterAuditFailing
         expr: ha_audit_failing == 1
         for: 10s
@@ -216,7 +216,7 @@ groups:
         annotations:
           summary: "A master answers for {{ $labels.zone }} from an old entry"
           description: "Its DNS server is {{ $value }} entries of the log behind the others."
-          runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
+          runbook_url: "docs/troubleshooting.md#the-embedded-dns-server-returns-servfail"
       - alert: ArbiterDnsSecondaryBehind
         expr: max by (zone, secondary) (ha_dns_secondary_behind) == 1
         for: 1m
@@ -231,7 +231,7 @@ groups:
         annotations:
           summary: "The DNS server of master {{ $labels.instance }} answers SERVFAIL"
           description: "It has started, and isn't caught up with the log."
-          runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
+          runbook_url: "docs/troubleshooting.md#the-embedded-dns-server-returns-servfail"
       - alert: ArbiterEndpointUnhealthy
         expr: max by (group, endpoint) (ha_endpoint_healthy) == 0
         for: 1m
@@ -262,7 +262,7 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
-          runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
+          runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
       - alert: ArbiterCertificateFilesUnusable
         expr: ha_certificate_files_unusable == 1
         for: 1m
@@ -270,11 +270,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't use its TLS files as they are now"
           description: "It goes on with those that it read before; its log says what is wrong."
-          runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
+          runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
       - alert: ArbiterRequestsRejected
         expr: sum by (instance, port, reason) (increase(ha_requests_rejected_total[5m])) > 10
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses what comes to its port {{ $labels.port }}: {{ $labels.reason }}"
           description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
-          runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
+          runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"

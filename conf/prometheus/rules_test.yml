@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: "No master leads, or two say so"
               description: "0 masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#no-master-answers"
+              runbook_url: "docs/troubleshooting.md#no-master-is-reachable"
   - name: ArbiterNoLeader is quiet
     interval: 10s
     input_series:
@@ -100,7 +100,7 @@ tests:
             exp_annotations:
               summary: "shop has no primary that takes writes"
               description: "The leader hears of no primary of shop that is open for writes. Ask 'hactl why shop'."
-              runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
+              runbook_url: "docs/troubleshooting.md#no-writable-primary"
   - name: ArbiterGroupWithoutPrimary is quiet
     interval: 10s
     input_series:
@@ -121,7 +121,7 @@ tests:
             exp_annotations:
               summary: "A switch gets nowhere"
               description: "1 group(s) have been switching for a minute. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/troubleshooting.md#a-group-has-no-primary-that-takes-writes"
+              runbook_url: "docs/troubleshooting.md#no-writable-primary"
   - name: ArbiterSwitchStuck is quiet
     interval: 10s
     input_series:
@@ -458,7 +458,7 @@ tests:
             exp_annotations:
               summary: "Agent db1 reaches 1 master(s)"
               description: "Fewer than two: with none, its server is fenced when its permission ends."
-              runbook_url: "docs/troubleshooting.md#two-sites-dont-hear-each-other-a-third-hears-both"
+              runbook_url: "docs/troubleshooting.md#partial-network-partition"
   - name: ArbiterAgentDisconnected is quiet
     interval: 10s
     input_series:
@@ -500,7 +500,7 @@ tests:
             exp_annotations:
               summary: "Master m1 can't keep up with its agents"
               description: "It drops heartbeats: its machine is too small or too busy."
-              runbook_url: "docs/troubleshooting.md#a-master-cant-keep-up"
+              runbook_url: "docs/troubleshooting.md#overloaded-master"
   - name: ArbiterHeartbeatsDropped is quiet
     interval: 10s
     input_series:
@@ -606,7 +606,7 @@ tests:
             exp_annotations:
               summary: "A master answers for db.test from an old entry"
               description: "Its DNS server is 2 entries of the log behind the others."
-              runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
+              runbook_url: "docs/troubleshooting.md#the-embedded-dns-server-returns-servfail"
   - name: ArbiterDnsMasterBehind is quiet
     interval: 10s
     input_series:
@@ -649,7 +649,7 @@ tests:
             exp_annotations:
               summary: "The DNS server of master m1 answers SERVFAIL"
               description: "It has started, and isn't caught up with the log."
-              runbook_url: "docs/troubleshooting.md#a-masters-own-dns-server-answers-servfail"
+              runbook_url: "docs/troubleshooting.md#the-embedded-dns-server-returns-servfail"
   - name: ArbiterDnsServfail is quiet
     interval: 10s
     input_series:
@@ -735,7 +735,7 @@ tests:
             exp_annotations:
               summary: "A certificate of m1 ends in 10d 0h 0m 0s"
               description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
-              runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
+              runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterCertificateExpiring is quiet
     interval: 10s
     input_series:
@@ -756,7 +756,7 @@ tests:
             exp_annotations:
               summary: "m1 can't use its TLS files as they are now"
               description: "It goes on with those that it read before; its log says what is wrong."
-              runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
+              runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterCertificateFilesUnusable is quiet
     interval: 10s
     input_series:
@@ -777,7 +777,7 @@ tests:
             exp_annotations:
               summary: "m1 refuses what comes to its port admin: access"
               description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
-              runbook_url: "docs/troubleshooting.md#a-certificate-is-refused-or-ends-soon"
+              runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterRequestsRejected is quiet
     interval: 10s
     input_series:

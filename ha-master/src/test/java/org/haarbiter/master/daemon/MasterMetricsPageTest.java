@@ -67,7 +67,7 @@ class MasterMetricsPageTest {
                 DnsServerSettings.defaults(new HostPort("127.0.0.1", 53), List.of("db.test")),
                 () -> new Staleness(0, 0))) {
             MetricsPage.check(
-                    "## Master's own DNS server",
+                    "## Embedded DNS server",
                     new DnsServerCollector(server)
                             .collect().stream()
                                     .map(family -> MetricsPage.row(family.name, family.type, family.help, family))
@@ -78,7 +78,7 @@ class MasterMetricsPageTest {
     @Test
     void pageListsRejectionMetrics() throws IOException {
         MetricsPage.check(
-                "## Refusals",
+                "## Rejections",
                 new RejectionMetrics(() -> List.of(new ConnectionLimits("admin", 1, 1)))
                         .collect().stream()
                                 .map(family -> MetricsPage.row(family.name, family.type, family.help, family))
