@@ -96,7 +96,7 @@
       <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.7.0</version></dependency>
       <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
-      <!-- The client alone sends and reads with these; what it would bring besides is netty-all, old JSON and 80 more. -->
+      <!-- The client needs only these. Its declared dependencies would add netty-all, an old JSON library and 80 more. -->
       <dependency>
         <groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client</artifactId><version>5.5.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
@@ -181,7 +181,7 @@
           <exclusion><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId></exclusion>
           <exclusion><groupId>net.java.dev.jna</groupId><artifactId>jna</artifactId></exclusion>
           <exclusion><groupId>com.google.code.findbugs</groupId><artifactId>jsr305</artifactId></exclusion>
-          <!-- Never on the class path: a deny-list deserialiser of Java objects, reachable from a peer's answers. -->
+          <!-- Never on the class path: a deny-list deserialiser of Java objects, reachable from a peer's responses. -->
           <exclusion><groupId>com.alipay.sofa</groupId><artifactId>hessian</artifactId></exclusion>
           <exclusion><groupId>io.netty</groupId><artifactId>netty-all</artifactId></exclusion>
           <exclusion><groupId>com.alipay.sofa.common</groupId><artifactId>sofa-common-tools</artifactId></exclusion>
@@ -219,7 +219,7 @@
               <arg>-Xlint:all,-processing,-serial</arg>
               <arg>-Werror</arg>
               <arg>-XDcompilePolicy=simple</arg>
-              <!-- Otherwise each concatenation is linked when it first runs, which a start of hactl feels. -->
+              <!-- Otherwise each concatenation is linked on first use, which slows hactl's startup. -->
               <arg>-XDstringConcat=inline</arg>
               <arg>--should-stop=ifError=FLOW</arg>
               <arg>-Xplugin:ErrorProne ${errorprone.checks} -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
@@ -374,7 +374,7 @@
                     <exclude>com.alipay.sofa:hessian</exclude>
                     <exclude>io.netty:netty-all</exclude>
                     <exclude>org.projectlombok:lombok</exclude>
-                    <!-- Versions with published holes: who reads of a new one adds it here, and the build fails until it is gone. -->
+                    <!-- Versions with published vulnerabilities. Add new ones here; the build fails until they are gone. -->
                     <exclude>com.alibaba.fastjson2:fastjson2:[,2.0.63)</exclude>
                     <exclude>com.fasterxml.jackson.core:jackson-core:[,2.22.2)</exclude>
                     <exclude>com.fasterxml.jackson.core:jackson-databind:[,2.22.2)</exclude>
@@ -401,12 +401,12 @@
       <properties>
         <errorprone.checks>-Xep:NonApiType:OFF -Xep:FutureReturnValueIgnored:OFF</errorprone.checks>
         <seeds>2000</seeds>
-        <!-- So many seeds take both cores for a minute or two. -->
+        <!-- This many seeds occupy both cores for a minute or two. -->
         <test.forks>2</test.forks>
       </properties>
     </profile>
     <profile>
-      <!-- Changes the cores, one operator or call at a time, and sees whether a test notices; docs/development.md. -->
+      <!-- Mutation testing of the cores; see docs/development.md. -->
       <id>mutation</id>
       <build>
         <plugins>

@@ -1,19 +1,19 @@
-# What groups promise, as files under version control: hactl group apply -f groups.yaml --dry-run, then with --reason "..."
-# Every key there is; a key that isn't known is refused, and all mistakes are reported at once. What isn't given stays as it is.
+# Group policies, for version control: hactl group apply -f groups.yaml --dry-run, then with --reason "..."
+# This sample has every key. Unknown keys are rejected, and all errors are reported at once. Omitted settings are not changed.
 
-defaults:                           # of all groups of this file that don't say otherwise; may be left out
+defaults:                           # optional; apply to all groups in this file that do not override them
   durability: lossless              # lossless | bounded | available (docs/guarantees.md)
-  on-no-sync-replica: wait          # lossless, and nobody is left to acknowledge: wait | degrade | block
-  priority: 5                       # when many must switch at once: 1 before all others to 9 after them
+  on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade | block
+  priority: 5                       # order of queued failovers: 1 is first, 9 is last
   drills: none                      # what hactl drill may do: none | switchover | kill (the primary's server)
 
-groups:                             # by name; they must be adopted. Groups that aren't named here stay as they are
+groups:                             # by name; they must be adopted. Unlisted groups are not changed
   members-0001: {priority: 1}
   sessions:
     durability: bounded             # needs one of the two limits; 0 for none
-    max-lag-millis: 10000           # nobody is promoted by itself who lacks more than what was written in this time,
-    max-lag-transactions: 0         # or more than so many transactions (of Redis bytes)
+    max-lag-millis: 10000           # a replica is not promoted automatically if it is further behind than this time,
+    max-lag-transactions: 0         # or than this many transactions (Redis: bytes)
   search:
-    traffic-classes:                # where it is given, these are all traffic classes of the group; {} for none
+    traffic-classes:                # if set, the complete list of the group's traffic classes; {} for none
       reports: {follow: replicas}   # primary | replicas
       marketing: {pin: [search-3], fallback: replicas}    # none | replicas | any

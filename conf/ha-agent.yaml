@@ -1,6 +1,6 @@
-# The agent beside one database server: scripts/ha-agent --config ha-agent.yaml
-# What most need; every key, with its default: docs/configuration.md (/usr/share/doc/ha-arbiter-agent).
-# Relative paths count from this file's directory.
+# Agent for one database server: scripts/ha-agent --config ha-agent.yaml
+# The common settings. For all keys and defaults, see docs/configuration.md (/usr/share/doc/ha-arbiter-agent).
+# Relative paths are resolved against this file's directory.
 
 group: shard-0001                   # the replicated database; becomes part of its DNS names
 member: shard-0001-a                # this server, unique in its group
@@ -13,31 +13,31 @@ agent-address: "10.0.1.21:7401"     # where the agents of the group's other memb
 masters: ["10.0.1.11:7201", "10.0.2.11:7201", "10.0.3.11:7201"]   # every master's 'agents' address
 state-directory: /var/lib/ha-arbiter/agent
 metrics: "127.0.0.1:9101"           # Prometheus; leave out for none
-#health: "10.0.1.21:9201"            # load balancers ask here for /primary, /replica and others; leave out for none
+#health: "10.0.1.21:9201"            # optional; load balancer checks such as /primary and /replica
 
 timing: {profile: normal}           # the same as the masters'
 
 engine: mysql                       # mysql (8.4 or newer) | mariadb (10.11 or newer)
 server:
   socket: /run/mysqld/mysqld.sock   # may belong to systemd (mariadb.socket) or to a proxy
-  data-directory: /var/lib/mysql    # a small file is written there each second, to see that the disk answers
+  data-directory: /var/lib/mysql    # the agent tests the disk by writing a small file there each second
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only
   replication-credentials-file: /etc/ha-arbiter/replication-credentials.yaml
-  # replication-ca-file: /etc/mysql/ca.pem   # who signs the servers' certificates; the server and the agent read it. A replica then follows nobody else
-  # replication-tls: disabled       # for connections to a source that the agent sets up anew; without it as the server has it
-  # busy-timeout-millis: 10000      # a server that is at work and answers nothing for so long counts as hung
-  # disk-timeout-millis: 6000       # a small write that takes longer means that the disk hangs
-  # tools-directory: /opt/mysql/bin # where mysqlbinlog, or mariadb-binlog, mariadb-backup and mbstream are, before PATH
-  # To rebuild a member whose history has parted (docs/getting-started.md). MySQL's ends by itself and needs at most the second:
+  # replication-ca-file: /etc/mysql/ca.pem   # the servers' CA, read by server and agent. Replicas then verify their source
+  # replication-tls: disabled       # for replication connections that the agent configures; by default the server's own setting
+  # busy-timeout-millis: 10000      # a busy server that does not respond for this long is considered hung
+  # disk-timeout-millis: 6000       # the disk is considered hung if the test write takes longer
+  # tools-directory: /opt/mysql/bin # searched before PATH for mysqlbinlog, or mariadb-binlog, mariadb-backup and mbstream
+  # For rebuilding a diverged member (docs/getting-started.md). MySQL stops automatically and needs at most the second command:
   # stop-command: systemctl stop mariadb
   # start-command: systemctl start mariadb
   # manage-events: true             # enable scheduled events on a new primary; see docs/server-changes.md
-  # backup-port: 7404               # MariaDB: where this agent hands out copies of its server, at the host of 'address'; the same
+  # backup-port: 7404               # MariaDB: the port on the host of 'address' where this agent serves backups; the same
   #                                 # in the whole group
 
 # tls:                              # mutual TLS with the masters and the agents of the group; docs/security.md
 #   certificate: /etc/ha-arbiter/shard-0001-a.crt   # must name ha-arbiter://members-eu/agent/shard-0001/shard-0001-a
-#   key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are taken without a restart
+#   key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are loaded without a restart
 #   ca: /etc/ha-arbiter/ca.crt
 #   revoked-serials-file: /etc/ha-arbiter/revoked-serials
 #   # agent-name, master-name, verify-host: as in ha-master.yaml

@@ -1,12 +1,12 @@
-# The member data path over 1,000 groups in two centres: member --config member-fleet.yaml serve (docs/member.md)
+# The member service with 1,000 groups in two data centres: member --config member-fleet.yaml serve (docs/member.md)
 
 listen: "10.0.1.80:8080"
-allowed-hosts: [members.example]    # by which clients ask, beside addresses
+allowed-hosts: [members.example]    # host names that clients use, in addition to IP addresses
 credentials-file: member-credentials.yaml
-ca-file: ca.crt                     # who issued the certificates of the groups' servers
-connections: 4                      # to each group, at most: 20 requests a second need less than one
+ca-file: ca.crt                     # the CA of the database servers
+connections: 4                      # maximum per group; 20 requests per second need less than one
 
-# The data is where 'count' and 'schemas' put it. Neither can be changed later.
+# 'count' and 'schemas' determine where data is stored. Neither can be changed later.
 series:                             # groups whose names differ by a number, 000 to 999 here; they share the 4096 buckets of keys
   count: 1000
   writes: members-{}-rw.db.example  # {} is the number
@@ -23,15 +23,15 @@ stream: {name-servers: ["10.0.1.21:9876", "10.0.2.21:9876"], topic: members}
 
 search:
   reads: members-search.db.example:9200       # the primary cluster, by the arbiter's name
-  shards: 12                                  # of the index, when 'member schema' makes it: below 50 GB each, a multiple of the data nodes
+  shards: 12                                  # of the index that 'member schema' creates: below 50 GB each, a multiple of the data nodes
   shards-per-node: 12                         # with their replicas: keeps them spread evenly
   clusters:
     north: {nodes: ["10.0.1.31:9200", "10.0.1.32:9200"]}
     south: {nodes: ["10.0.2.31:9200", "10.0.2.32:9200"]}
     market: {nodes: ["10.0.1.41:9200"]}
 
-rate-limits: {total: 20000, other-callers: 100, per-subject: 20} # requests a second: of everybody, of callers that aren't named below, for one member or account
-audit: {max-accounts: 10, max-former-members: 2}     # reported: a member with more accounts, an account that more members gave up in 30 days
+rate-limits: {total: 20000, other-callers: 100, per-subject: 20} # requests per second: in total, for unlisted callers, per member or account
+audit: {max-accounts: 10, max-former-members: 2}     # report members with more accounts, and accounts that more members unbound in 30 days
 callers:                            # by the header Caller
   orders: {rate: 15000}
-  marketing: {rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', and hurt nobody
+  marketing: {rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', isolated from other callers

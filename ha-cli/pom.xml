@@ -21,11 +21,11 @@
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.snakeyaml</groupId><artifactId>snakeyaml-engine</artifactId></dependency>
     <dependency><groupId>com.github.freva</groupId><artifactId>ascii-table</artifactId></dependency>
-    <!-- 'import sentinel' asks a Redis Sentinel by it. -->
+    <!-- The client for 'import sentinel'. -->
     <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId></dependency>
-    <!-- Without one it says on standard error that there is none. -->
+    <!-- Without a binding, SLF4J prints a warning on standard error. -->
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>runtime</scope></dependency>
-    <!-- The tests ask a real admin server over a real arbiter. -->
+    <!-- The tests call a real admin server with a real arbiter. -->
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-master</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><type>test-jar</type><scope>test</scope></dependency>
   </dependencies>
@@ -38,8 +38,8 @@
     </resources>
     <plugins>
       <!--
-        Picocli's classes are of the format of Java 5, which no archive of classes can hold: a fifth of the time that hactl needs
-        for an answer. So it is compiled from its source, which it is published as for such cases.
+        Picocli's class files have the Java 5 format, which a CDS archive cannot hold; loading them takes a fifth of hactl's
+        run time. So it is compiled from its published source.
       -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId>
@@ -81,7 +81,7 @@
       <id>packages</id>
       <build>
         <plugins>
-          <!-- Manual pages and the completion script are printed from the commands. -->
+          <!-- Manual pages and the completion script are generated from the commands. -->
           <plugin>
             <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
             <executions>

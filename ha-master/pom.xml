@@ -9,7 +9,7 @@
 
   <properties>
     <package.component>master</package.component>
-    <!-- The native library of its log's store. -->
+    <!-- The native library of the Raft log store. -->
     <package.architecture>amd64</package.architecture>
     <package.tool>archive-classes.sh</package.tool>
     <package.second-tool>make-certs.sh</package.second-tool>
@@ -21,7 +21,7 @@
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>dns-adapter</artifactId></dependency>
     <dependency>
-      <!-- Exclusions here replace the managed ones, so all of them stand here. -->
+      <!-- Exclusions here replace the managed ones, so all are listed. -->
       <groupId>com.alipay.sofa</groupId><artifactId>jraft-core</artifactId>
       <exclusions>
         <exclusion><groupId>org.ow2.asm</groupId><artifactId>asm</artifactId></exclusion>
@@ -43,7 +43,7 @@
     <dependency><groupId>com.alipay.sofa</groupId><artifactId>bolt</artifactId></dependency>
     <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
-    <!-- The console draws with it: one file of 7 KB. -->
+    <!-- The console's rendering library: one file of 7 KB. -->
     <dependency><groupId>org.webjars.npm</groupId><artifactId>lit-html</artifactId><version>3.3.2</version>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>

@@ -27,7 +27,7 @@
     <!-- A browser for the console. -->
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
     <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-support</artifactId><version>4.53.0</version><scope>test</scope></dependency>
-    <!-- Only for its copy of axe-core, which finds what people with poor sight or without a mouse can't use. -->
+    <!-- Only for its copy of axe-core, the accessibility checker. -->
     <dependency>
       <groupId>com.deque.html.axe-core</groupId><artifactId>selenium</artifactId><version>4.10.2</version><scope>test</scope>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
@@ -39,7 +39,7 @@
     <plugins>
       <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId></plugin>
       <plugin>
-        <!-- Tests on real servers start hundreds of masters and agents: with their archives of classes, as installed ones start. -->
+        <!-- System tests start hundreds of masters and agents. They use CDS archives, as installed ones do. -->
         <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
         <executions>
           <execution>

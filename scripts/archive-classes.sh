@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Makes the archives of classes with which masters, agents and hactl start faster: scripts/archive-classes.sh [FILE]
-# Three masters elect a leader on loopback, in a directory and with certificates of their own. The first leaves its classes in FILE, or
-# else where the ha-master beside this script looks for them. Without FILE, those of an agent and of hactl are made as well, where
-# they are beside this script. To be made again after each build and for each other JVM; an archive older than the build isn't used.
-# demo.sh and bench.sh make them themselves when they build, the Debian packages when they are configured.
+# Creates the CDS archives that speed up the start of masters, agents and hactl: scripts/archive-classes.sh [FILE]
+# Three masters elect a leader on loopback, with their own directory and certificates. The first writes its archive to FILE, or by
+# default where the ha-master next to this script expects it. Without FILE, the agent's and hactl's archives are created too, if those
+# programs are next to this script. Run it again after each build and for each JVM; an archive older than the build is ignored.
+# demo.sh and bench.sh run it when they build, and the Debian packages when they are configured.
 set -euo pipefail
 scripts=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)
 . "$scripts/launch.sh"
@@ -18,7 +18,7 @@ trap end EXIT
 
 has() { [ -f "$home/$1.jar" ] || [ -d "$home/$1/target/lib" ]; }
 
-# rehearse MODULE PROGRAM ARGUMENTS...: of a program that plays its start alone, and ends.
+# rehearse MODULE PROGRAM ARGUMENTS...: creates the archive of a program that runs its startup code alone and exits.
 rehearse() {
   local jar libraries archive
   find_program "$1"
@@ -46,7 +46,7 @@ for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "master m3 127.0.0.1"
   "$scripts/make-certs.sh" --dir "$certs" --days 1 --cluster archive-of-classes $what >/dev/null
 done
 
-# await PATTERN FILE...: 0 once one of the files has it, 1 where a master ended before, or the time is up.
+# await PATTERN FILE...: returns 0 once a file contains PATTERN, 1 if a master exits first or on timeout.
 await() {
   local pattern=$1 until=$((SECONDS + limit_seconds)) master
   shift
@@ -59,7 +59,7 @@ await() {
   done
 }
 
-# elect: starts all three; 1 where a port was taken, or no one came to lead.
+# elect: starts all three masters; returns 1 if a port is in use or no leader is elected.
 elect() {
   local port=$((20000 + RANDOM % 10000)) i
   rm -rf "${work:?}"/m*
@@ -88,7 +88,7 @@ YAML
   await 'leading in term' "$work"/m{1,2,3}/log && await 'is up' "$work/m1/log" && ask $((port + 2))
 }
 
-# ask PORT: what the admin API needs is archived as well.
+# ask PORT: calls the admin API, so that its classes are archived too.
 ask() {
   local answer
   answer=$(printf 'GET /v1/status?local=true HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' |

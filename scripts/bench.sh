@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures. Each figure is of this machine, at this moment: compare figures of one run only.
+# Runs benchmarks. Results depend on the machine and its current load: compare only results of the same run.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 
@@ -91,7 +91,7 @@ beside() {
   local -A checkout=([other]=$other [this]=$home) said=([other]='' [this]='')
   local output
   for ((round = 1; round <= rounds; round++)); do
-    # Who goes first changes, too.
+    # Alternate which checkout runs first.
     for side in $([ $((round % 2)) = 1 ] && echo other this || echo this other); do
       output=$("${checkout[$side]}/scripts/bench.sh" "$@" 2>&1) ||
         die "round $round failed in ${checkout[$side]}:"$'\n'"$(tail -n 20 <<<"$output")"
@@ -169,7 +169,7 @@ case $command in
   fleet)
     need_build_tools
     build
-    # It asks the masters for the size of their heaps.
+    # It queries the masters' heap sizes.
     export HA_ARBITER_JAVA_OPTIONS="${HA_ARBITER_JAVA_OPTIONS:-} -XX:-DisableAttachMechanism"
     run_java org.haarbiter.bench.FleetBench "$@"
     ;;

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Shows the main job on real servers: three masters, a group of four database servers (or two clusters) in two sites, BIND, and a client that
-# writes all the time through the DNS name. The primary is struck; the timeline, the client's outage and the acknowledged
-# writes that were lost are printed. Everything runs on loopback and is taken away at the end.
+# Demonstrates a failover on real servers: three masters, a group of four database servers (or two clusters) in two sites, BIND, and a client
+# that writes continuously through the DNS name. It injects a fault into the primary, and prints the timeline, the client's outage and any
+# lost acknowledged writes. Everything runs on loopback and is removed at the end.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
 

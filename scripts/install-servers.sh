@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Brings the real servers that the demo, the benchmarks and the integration tests start: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND,
-# Knot DNS, PowerDNS, HAProxy, Prometheus with its Alertmanager, the clients of other ecosystems that the tests run, and the few programs that the lab needs besides. Run it again at will: what is there is left alone, without network.
+# Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
+# PowerDNS, HAProxy, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
 #   scripts/install-servers.sh [mysql] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [prometheus] [browser] [systemd] [clients] [faketime] [dnsperf]   (default: all but the last two)
 #
-# What you already have is used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
+# Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.4, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
 # MySQL, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and don't touch the system:
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
-# Elasticsearch and RocketMQ from Maven Central, through the machine's Maven: of the first the build that Elastic publishes for tests, without what costs a licence.
+# Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
 # MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. Of the clients, redis-py and PyMySQL are too;
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, with the Node.js that is here or Debian's.
-# Nothing is downloaded twice; removing that directory is all there is to undo for these and ioredis.
+# Nothing is downloaded twice. To uninstall these servers and ioredis, remove that directory.
 set -euo pipefail
 
 home=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -41,7 +41,7 @@ on_path() { PATH=$path_with_sbin command -v "$1"; }
 # at_least 10.11.19 10.11: is the first version the same as, or newer than, the second?
 at_least() { [ "$(printf '%s\n%s\n' "$2" "$1" | sort -V | head -n 1)" = "$2" ]; }
 
-# The version that a server program prints of itself, "10.11.19" or "9.7.4"; empty when it doesn't run.
+# The version that a server binary reports, such as "10.11.19" or "9.7.4"; empty if it does not run.
 version_of() { "$1" --version 2>/dev/null | sed -nE 's/.*[Vv]er ([0-9]+(\.[0-9]+)+).*/\1/p' | head -n 1; }
 
 is_mariadb() { "$1" --version 2>/dev/null | grep -i mariadb >/dev/null; }
@@ -56,12 +56,12 @@ new_redis_good() { redis_good "$1" && at_least "$("$1" --version 2>/dev/null | s
 valkey_good() { redis_good "$1" && "$1" --version 2>/dev/null | grep '^Valkey' >/dev/null; }
 named_good() { [ -x "$1" ] && "$1" -v 2>/dev/null | grep '^BIND 9' >/dev/null; }
 knotd_good() { [ -x "$1" ] && at_least "$("$1" --version 2>/dev/null | sed -nE 's/.*Knot DNS\), version ([0-9]+(\.[0-9]+)+).*/\1/p')" 3.0; }
-# It says so on standard error, between other lines.
+# The version is printed on standard error, among other lines.
 pdns_good() { [ -x "$1" ] && at_least "$("$1" --version 2>&1 | sed -nE 's/.*PowerDNS Authoritative Server ([0-9]+(\.[0-9]+)+).*/\1/p')" 4.3; }
 
 haproxy_good() { [ -x "$1" ] && at_least "$("$1" -v 2>/dev/null | sed -nE 's/^HAProxy version ([0-9]+(\.[0-9]+)+).*/\1/p')" 2.4; }
 
-# Its version without a start of it: the name of its own jar.
+# Reads the version from the name of the jar, without starting the server.
 elasticsearch_version() {
   local jar
   jar=$(compgen -G "$1/lib/elasticsearch-[0-9]*.jar" | head -n 1) || true
@@ -70,7 +70,7 @@ elasticsearch_version() {
 }
 elasticsearch_good() { [ -x "$1/bin/elasticsearch" ] && at_least "$(elasticsearch_version "$1")" 8.0; }
 
-# present CHECK VARIABLE NAME CANDIDATE...: says where the server is when one passes its check.
+# present CHECK VARIABLE NAME CANDIDATE...: prints the server's location if a candidate passes the check.
 present() {
   local check=$1 variable=$2 name=$3 given=${!2:-} candidate
   shift 3
@@ -198,7 +198,7 @@ install_mysql() {
     fail "$prefix/bin/mysqld is there but doesn't say that it is MySQL 8.4 or newer. Run it with --version to see why."
 }
 
-# What a distribution calls redis-server is years old; the engine is tested on the newest as well, and on Valkey.
+# Distributions ship a redis-server that is years old, so the engine is also tested on the newest Redis and on Valkey.
 install_redis_newest() {
   local prefix=$servers_dir/redis-newest loader building
   if present new_redis_good HA_NEW_REDIS_SERVER 'new Redis' "$prefix/bin/redis-server" &&
@@ -234,7 +234,7 @@ install_elasticsearch() {
   say "Elasticsearch: unpacking it into $prefix (107 MB)"
   rm -rf "$building"
   mkdir -p "$building"
-  # Outside of this project: its settings are no concern of a download.
+  # Run outside this project, so that its Maven settings do not affect the download.
   (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:unpack -DoutputDirectory="$building" \
     -Dartifact="org.elasticsearch.distribution.integ-test-zip:elasticsearch:$elasticsearch:zip") ||
     fail "Maven couldn't bring Elasticsearch $elasticsearch. Check the network and the repositories in ~/.m2/settings.xml, or set HA_ELASTICSEARCH to a directory of your own$(needed Elasticsearch)."
@@ -318,7 +318,7 @@ install_powerdns() {
     present pdns_good HA_PDNS_SERVER PowerDNS "$(on_path pdns_server || true)" ||
       fail "the package pdns-server of this distribution isn't PowerDNS 4.3 or newer. Set HA_PDNS_SERVER to a pdns_server that is."
   fi
-  # The tests make its database with them.
+  # The tests create its database with these.
   [ -r /usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql ] || missing+=(pdns-backend-sqlite3)
   on_path sqlite3 >/dev/null || missing+=(sqlite3)
   [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
@@ -332,7 +332,7 @@ install_haproxy() {
     fail "the package haproxy of this distribution isn't HAProxy 2.4 or newer. Set HA_HAPROXY to a haproxy that is."
 }
 
-# Four programs, which two packages hold: the server, what checks its rules, the Alertmanager, and what checks that one's settings.
+# Four programs in two packages: Prometheus, promtool, Alertmanager and amtool.
 install_prometheus() {
   local program missing=()
   on_path prometheus >/dev/null && on_path promtool >/dev/null || missing+=(prometheus)
@@ -346,7 +346,7 @@ install_prometheus() {
   done
 }
 
-# Boots this machine's Debian a second time, for the tests of units and packages.
+# Boots this machine's Debian in a container, for the tests of units and packages.
 install_systemd() {
   on_path systemd-nspawn >/dev/null || apt_install systemd-container
 }
@@ -370,14 +370,14 @@ install_clients() {
   cp "$source/package-lock.json" "$target/installed.json"
 }
 
-# A wall clock of its own for one process: bench.sh faults only.
+# Fakes the wall clock of one process: bench.sh faults only.
 install_faketime() {
   [ -z "${HA_LIBFAKETIME:-}" ] || [ -r "$HA_LIBFAKETIME" ] ||
     fail "HA_LIBFAKETIME is $HA_LIBFAKETIME, which can't be read. Correct it or unset it."
   [ -n "${HA_LIBFAKETIME:-}" ] || compgen -G '/usr/lib/*-linux-gnu*/faketime/libfaketime.so.1' >/dev/null || apt_install libfaketime
 }
 
-# Queries for a DNS server by the hundred thousand: bench.sh dns only.
+# A DNS load generator: bench.sh dns only.
 install_dnsperf() {
   on_path dnsperf >/dev/null || apt_install dnsperf
 }

@@ -20,8 +20,8 @@ find_program() {
 }
 
 # launch MODULE MAIN-CLASS JVM-FLAGS... -- ARGUMENTS...
-# More flags may stand in HA_ARBITER_JAVA_OPTIONS; of two that say the same, Java takes the last.
-# With $niceness set, at that priority where this user may: what decides over a database must not wait behind its load.
+# HA_ARBITER_JAVA_OPTIONS adds flags; if a flag is repeated, Java uses the last.
+# If $niceness is set and this user is allowed to, runs at that priority, so that database load cannot delay failover.
 launch() {
   local module=$1 main=$2
   shift 2
@@ -35,7 +35,7 @@ launch() {
   find_program "$module"
   read -ra more <<<"${HA_ARBITER_JAVA_OPTIONS:-}"
   flags+=(${more[@]+"${more[@]}"})
-  # One of another build would only be refused by the JVM, with a warning.
+  # The JVM would reject an archive from another build, with a warning.
   if [ -n "${HA_ARBITER_ARCHIVE_TO:-}" ]; then
     flags+=("-XX:ArchiveClassesAtExit=$HA_ARBITER_ARCHIVE_TO" -Xlog:cds=error -Xlog:cds+dynamic=error)
   elif [ "$archive" -nt "$jar" ]; then

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Makes an authority of your own, and certificates and tokens for masters, agents, people and programs, with openssl.
-# For a first set-up; a company's own authority does as well (docs/security.md says what a certificate must name).
+# Creates a private CA, and certificates and tokens for masters, agents, users and programs, with openssl.
+# Intended for a first setup; a corporate CA works too (docs/security.md lists the required names).
 set -euo pipefail
 
 usage() {
@@ -48,12 +48,12 @@ umask 077
 mkdir -p "$dir"
 chmod 700 "$dir"
 
-# As the settings take them.
+# The same syntax as in the settings.
 named() {
     [[ $2 =~ ^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$ ]] || fail "$1: '$2' (must be 1 to 63 letters, digits, '.', '_' or '-')"
 }
 
-# The cluster that masters and agents belong to: as it was said, or as it was said the last time.
+# The arbiter cluster of masters and agents: the one given, or the one from the previous run.
 in_cluster() {
     [[ -e $dir/cluster ]] || fail "which cluster? add --cluster ID, 'cluster-id' of the masters (it is kept in $dir/cluster)"
     cluster=$(<"$dir/cluster")
@@ -66,7 +66,7 @@ absent() {
     done
 }
 
-# Whatever else has a colon could end an address by a comma, and name somebody else behind it.
+# Validated strictly: a value with a colon and a comma could otherwise inject another subject alternative name.
 is_ipv6() {
     local digits='[0-9A-Fa-f]{1,4}' groups
     read -ra groups <<<"${1//:/ }"
@@ -115,7 +115,7 @@ issue() {
     echo "$file.crt names $3, and ends on $(openssl x509 -in "$file.crt" -noout -enddate | cut -d= -f2)"
 }
 
-# Masters and agents need it before a certificate is stolen: it may be empty, but not missing.
+# Masters and agents need this file before any certificate is revoked: it may be empty, but must exist.
 [[ -e $dir/revoked-serials ]] || install -m 644 /dev/null "$dir/revoked-serials"
 
 if [[ -n $cluster ]]; then

@@ -1,4 +1,4 @@
-# Sourced by demo.sh, test.sh and bench.sh: what they need before they can begin.
+# Sourced by demo.sh, test.sh and bench.sh: their common prerequisites.
 # shellcheck shell=bash
 home=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
@@ -29,7 +29,7 @@ need_build_tools() {
   [ "${version:-0}" -ge 17 ] || die "javac is version ${version:-unknown}, 17 or newer is needed: install a JDK 17 and set JAVA_HOME and PATH to it"
 }
 
-# forget_libraries: Maven copies each build's libraries and leaves those of other versions lying there, which Java would load as well.
+# forget_libraries: Maven copies each build's libraries but leaves other versions in place, which Java would also load.
 forget_libraries() { rm -rf "$home"/*/target/lib; }
 
 # build: all modules without their tests; quick when nothing changed.
@@ -47,14 +47,14 @@ build() {
     die "the build failed; the whole of its output is in $log"
   }
   rm -f "$log"
-  # Masters start without it too, only slower; what went wrong has been said.
+  # Without the archive, masters only start more slowly. The error has already been printed.
   "$home/scripts/archive-classes.sh" || true
   mkdir -p "$home/target"
   touch "$stamp"
 }
 
 # run_java MAIN-CLASS ARGUMENTS...: a program of integration-tests, with the flags in $java_flags or small ones: it shares the
-# processors with the servers that it measures.
+# CPUs with the servers that it measures.
 run_java() {
   local main=$1
   shift

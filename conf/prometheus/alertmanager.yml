@@ -1,4 +1,4 @@
-# Who is told of what: everything by mail, what is critical also by chat and SMS, switches by chat alone. Replace the addresses;
+# Routing: everything by mail, critical alerts also by chat and SMS, switches by chat only. Replace the addresses;
 # check with: amtool check-config alertmanager.yml
 global:
   smtp_smarthost: mail.example.com:587
@@ -8,7 +8,7 @@ global:
 
 route:
   receiver: mail
-  # One message for what befalls a group, another for what befalls the arbiter (no group).
+  # One notification per group, and one for alerts about the arbiter itself (no group).
   group_by: [group]
   group_wait: 5s
   group_interval: 1m
@@ -23,7 +23,7 @@ route:
       repeat_interval: 24h
 
 inhibit_rules:
-  # Without a leader nothing else can be judged, and the rest follows from it.
+  # Without a leader, the other alerts are consequences or cannot be evaluated.
   - source_matchers: [alertname="ArbiterNoLeader"]
     target_matchers: [alertname=~"ArbiterGroup.*|ArbiterSwitch.*|ArbiterMember.*|ArbiterCannotFailOver"]
   # A lost site is one message, not one for each of its groups.
@@ -46,7 +46,7 @@ receivers:
         send_resolved: true
   - name: chat
     webhook_configs:
-      # A bot that takes Alertmanager's JSON. Slack and Teams have receivers of their own: slack_configs, msteams_configs.
+      # A bot that accepts Alertmanager's JSON. Slack and Teams have their own receivers: slack_configs, msteams_configs.
       - url: https://chat.example.com/hooks/databases
   - name: everybody
     email_configs:
@@ -54,7 +54,7 @@ receivers:
         send_resolved: true
     webhook_configs:
       - url: https://chat.example.com/hooks/databases
-      # What turns the same JSON into a text message.
+      # A gateway that converts the same JSON to SMS.
       - url: https://sms.example.com/send?to=databases-on-call
         send_resolved: false
         max_alerts: 1

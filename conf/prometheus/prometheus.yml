@@ -1,4 +1,4 @@
-# Prometheus for HA Arbiter: all masters' admin addresses and all agents' metrics addresses. The names of the jobs stand in rules.yml.
+# Scrapes all masters' admin addresses and all agents' metrics addresses. rules.yml depends on the job names.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

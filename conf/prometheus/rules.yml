@@ -1,4 +1,4 @@
-# Alerts on what masters and agents export: docs/metrics.md. What each means and what to do: the heading of docs/troubleshooting.md that runbook_url
+# Alerts on the metrics in docs/metrics.md. For causes and remedies, see the entry of docs/troubleshooting.md that runbook_url
 # names, and 'hactl status'. Expects the jobs ha-master and ha-agent of prometheus.yml beside this file. rules_test.yml tests each alert:
 #   promtool test rules rules_test.yml
 groups:

@@ -1,4 +1,4 @@
-# Each alert of rules.yml on a series that sets it off, and on one that doesn't: promtool test rules rules_test.yml
+# Tests each alert of rules.yml with one series that fires it and one that does not: promtool test rules rules_test.yml
 rule_files: [rules.yml]
 evaluation_interval: 10s
 tests:

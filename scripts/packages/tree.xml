@@ -2,7 +2,7 @@
 <assembly xmlns="http://maven.apache.org/ASSEMBLY/2.2.0"
           xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
           xsi:schemaLocation="http://maven.apache.org/ASSEMBLY/2.2.0 http://maven.apache.org/xsd/assembly-2.2.0.xsd">
-  <!-- What an operator gets of one module: a .tar.gz, and the tree of which jdeb makes the Debian package. -->
+  <!-- The distribution of one module: a .tar.gz, and the tree from which jdeb builds the Debian package. -->
   <id>tree</id>
   <formats><format>dir</format><format>tar.gz</format></formats>
   <baseDirectory>${package.name}-${package.version}</baseDirectory>
